@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace Loom.Store.Model;
 
 /// <summary>
@@ -13,6 +11,7 @@ internal sealed class KeyOrder
     // The newest write of each. Ranges are apart, because each new write must be compared with all of them.
     private readonly Dictionary<KeyRange, Turn> keys = [];
     private readonly Dictionary<KeyRange, Turn> ranges = [];
+    private readonly Dictionary<KeyRange, int> counts = [];
 
     private volatile bool hasKeys;
 
@@ -24,7 +23,7 @@ internal sealed class KeyOrder
     {
         lock (gate)
         {
-            return keys.GetValueOrDefault(key)?.Line.Value ?? 0;
+            return counts.GetValueOrDefault(key);
         }
     }
 
@@ -40,9 +39,9 @@ internal sealed class KeyOrder
                 if (own.IsSingle && keys.TryGetValue(own, out Turn? same))
                 {
                     (earlier ??= []).Add(same);
-                    turn.Line = same.Line;
                 }
 
+                Count(own, 1);
                 AddOverlapping(own, ranges, ref earlier);
                 if (!own.IsSingle)
                 {
@@ -52,7 +51,6 @@ internal sealed class KeyOrder
 
             written.ForEach(own => TurnsOf(own)[own] = turn);
             hasKeys = keys.Count > 0;
-            turn.Line.Value++;
             if (earlier is not null)
             {
                 turn.Earlier = Task.WhenAll(earlier.Select(other => other.Passed));
@@ -74,6 +72,14 @@ internal sealed class KeyOrder
         }
     }
 
+    private void Count(KeyRange own, int change)
+    {
+        if ((counts[own] = counts.GetValueOrDefault(own) + change) == 0)
+        {
+            counts.Remove(own);
+        }
+    }
+
     private Dictionary<KeyRange, Turn> TurnsOf(KeyRange own) => own.IsSingle ? keys : ranges;
 
     /// <summary>The place of one write. The caller disposes of it when the write has ended.</summary>
@@ -90,9 +96,6 @@ internal sealed class KeyOrder
 
         /// <summary>Completes when a read would see the earlier writes, and none of them is sent again.</summary>
         public Task EarlierEnded { get; set; } = Task.CompletedTask;
-
-        /// <summary>Counts the turns of the key. Guarded by the gate.</summary>
-        public StrongBox<int> Line { get; set; } = new();
 
         public Task Passed =>
             hasPassed ? Task.CompletedTask : (passed ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
@@ -133,10 +136,10 @@ internal sealed class KeyOrder
                 foreach (KeyRange own in written)
                 {
                     _ = IsNewest(own) && order.TurnsOf(own).Remove(own);
+                    order.Count(own, -1);
                 }
 
                 order.hasKeys = order.keys.Count > 0;
-                Line.Value--;
                 passed?.TrySetResult();
                 ended?.TrySetResult();
             }

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Loom.Store.Model;
 
 namespace Loom.Store.Records;
@@ -39,7 +38,7 @@ internal sealed class WriteOrder
 
     /// <summary>Starts a write that needs no lease first, at once unless an earlier write of its key is waiting.</summary>
     public ValueTask<T> SendAsync<T>(string key, Func<ValueTask<T>> write, CancellationToken ct) =>
-        order.HasKeys && order.CountOf(RangeOf(key)) > 0 ? SendOnceAsync(key, write, ct) : write();
+        order.HasKeys && order.CountOf(KeyRange.Single(key)) > 0 ? SendOnceAsync(key, write, ct) : write();
 
     /// <summary>Waits until the earlier writes of these keys are sent.</summary>
     public async ValueTask WaitAsync(List<KeyRange> written, CancellationToken ct)
@@ -56,13 +55,11 @@ internal sealed class WriteOrder
     /// <exception cref="LoomException">Overloaded: the key has too many turns.</exception>
     public KeyOrder.Turn Join(string key)
     {
-        KeyRange own = RangeOf(key);
+        KeyRange own = KeyRange.Single(key);
         return order.CountOf(own) < KeyedLock.MaxCallers
             ? order.Join([own])
             : throw TypedErrors.QueueFull(key, KeyedLock.MaxCallers);
     }
-
-    private static KeyRange RangeOf(string key) => KeyRange.Single(Encoding.UTF8.GetBytes(key));
 
     private async ValueTask<T> SendOnceAsync<T>(string key, Func<ValueTask<T>> write, CancellationToken ct)
     {

@@ -1,4 +1,6 @@
 using Loom.Store.Model;
+using Loom.Store.Records;
+using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -50,5 +52,57 @@ internal sealed class KeyOrderTests
         second.Dispose();
 
         Assert.That(first.TryHold(), Is.False);
+    }
+
+    [Test]
+    public void A_write_of_several_keys_counts_for_each_by_itself()
+    {
+        (KeyRange busy, KeyRange quiet) = (KeyRange.Single("a"), KeyRange.Single("b"));
+        KeyOrder order = new();
+        KeyOrder.Turn[] turns = [order.Join([busy]), order.Join([busy]), order.Join([busy, quiet])];
+
+        Assert.That((order.CountOf(busy), order.CountOf(quiet)), Is.EqualTo((3, 1)));
+        turns[0].Dispose();
+        Assert.That((order.CountOf(busy), order.CountOf(quiet)), Is.EqualTo((2, 1)));
+    }
+
+    [Test]
+    public void A_key_with_too_many_writes_refuses_the_next_until_one_has_ended()
+    {
+        WriteOrder order = new();
+        KeyOrder.Turn[] turns = [.. Enumerable.Range(0, KeyedLock.MaxCallers).Select(_ => order.Join("a"))];
+
+        Assert.That(
+            () => order.Join("a"),
+            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Overloaded)
+        );
+        Assert.That(() => order.Join("b"), Throws.Nothing);
+        turns[0].Dispose();
+        Assert.That(() => order.Join("a"), Throws.Nothing);
+    }
+
+    [Test]
+    public async Task An_update_waits_for_an_earlier_write_no_longer_than_its_timeout()
+    {
+        await using LoomTestStore test = new();
+        ILoomStore store = test.Store;
+        using KeyOrder.Turn earlier = WriteOrder.Of(store).Join("a");
+        CommitLoop update = Writer.Of(store).Loop with { Key = "a", Timeout = TimeSpan.FromMilliseconds(1) };
+
+        Assert.That(
+            async () =>
+                await update
+                    .RunAsync(
+                        (TransactionBuilder t) =>
+                        {
+                            t.Put("a", 1);
+                        },
+                        default
+                    )
+                    .AsTask()
+                    .WaitAsync(Wait.Timeout),
+            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Overloaded)
+        );
+        Assert.That(await store.GetAsync("a"), Is.Null);
     }
 }
