@@ -1,4 +1,5 @@
 using Loom.Store.Hosting;
+using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -32,7 +33,14 @@ internal sealed class AddLoomTests
             // The other hosted service was made before the store was open, and used it as soon as it started.
             Assert.That(store.Get("early"u8.ToArray()), Is.Not.Null);
             Assert.That(host.Services.GetRequiredService<ILoomStore>(), Is.SameAs(store));
-            HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+
+            // A check waits only half a second for its read barrier, and the member's own entries may be under way.
+            HealthReport health = await Wait.UntilAsync(
+                () => host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(),
+                report =>
+                    report.Entries["loom-ready"] is { Status: HealthStatus.Healthy } ready && ready.Data["lag"] is 0L,
+                report => $"{report.Entries["loom-ready"].Description}"
+            );
             using (Assert.EnterMultipleScope())
             {
                 Assert.That(health.Entries.Keys, Is.EquivalentTo(new[] { "loom-live", "loom-ready", "loom-quorum" }));
