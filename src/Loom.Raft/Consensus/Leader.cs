@@ -225,6 +225,10 @@ internal sealed class Leader
                 AdvanceCommit();
             }
 
+            member.CatchesUp &= member.Match < state.Commit;
+#if LOOM_MUTATIONS
+            member.CatchesUp &= !Diagnostics.Mutations.On("S4-unpin-at-the-snapshot");
+#endif
             noticeDue = found && member.Replicating;
             replicator.SendAppends(member);
             transfer.OrderCampaign();

@@ -45,8 +45,20 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     /// <summary>When it was last told so.</summary>
     public long SnapshotAskedAt { get; private set; }
 
-    /// <summary>Since when this log is kept from <see cref="SnapshotIndex"/> on (S4).</summary>
+    /// <summary>Since when this log is kept from <see cref="PinnedIndex"/> on (S4).</summary>
     public long PinnedAt { get; private set; }
+
+    /// <summary>It has its snapshot, and still lacks entries that were committed during the transfer.</summary>
+    public bool CatchesUp { get; set; }
+
+    /// <summary>
+    /// This log is kept from here on; 0: it is not. That lasts beyond the snapshot. Else a member would need the next one
+    /// at once, if much was written during the transfer.
+    /// </summary>
+    public long PinnedIndex =>
+        NeedsSnapshot ? SnapshotIndex
+        : CatchesUp ? Match
+        : 0;
 
     /// <summary>
     /// Probing: the one append is out. A heartbeat's response ends the pause, for the append may be lost.
@@ -186,6 +198,11 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
         Inflights.FreeTo(match);
         if (!Replicating && match >= baseIndex)
         {
+            if (NeedsSnapshot)
+            {
+                (CatchesUp, PinnedAt) = (true, LastHeard);
+            }
+
             NeedsSnapshot = false;
             Replicating = true;
             ProbePaused = false;

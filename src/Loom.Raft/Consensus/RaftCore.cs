@@ -161,8 +161,8 @@ internal sealed class RaftCore
     public bool IsConfirmed => state.Role == RaftRole.Leader && leader.IsConfirmed;
 
     /// <summary>
-    /// On a leader: the log must keep what follows this index, for a member is collecting a snapshot that reaches it
-    /// (S4); long.MaxValue: nothing is kept for that.
+    /// On a leader: the log must keep what follows this index, for a member that collects a snapshot, or catches
+    /// up behind one (S4); long.MaxValue: nothing is kept for that.
     /// </summary>
     public long RetainFrom => state.Role == RaftRole.Leader ? leader.RetainFrom : long.MaxValue;
 

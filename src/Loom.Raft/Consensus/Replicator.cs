@@ -199,20 +199,16 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
     }
 
     /// <summary>
-    /// The least index that a member collecting a snapshot was told, while its time lasts (S4); long.MaxValue: none.
+    /// The least index that a member with a snapshot needs, while its time lasts (S4); long.MaxValue: none.
     /// </summary>
     public long RetainFrom()
     {
         long index = long.MaxValue;
         foreach (Progress member in members)
         {
-            if (
-                member.NeedsSnapshot
-                && member.SnapshotIndex > 0
-                && state.Now - member.PinnedAt <= state.Options.SnapshotPinNanoseconds
-            )
+            if (member.PinnedIndex > 0 && state.Now - member.PinnedAt <= state.Options.SnapshotPinNanoseconds)
             {
-                index = Math.Min(index, member.SnapshotIndex);
+                index = Math.Min(index, member.PinnedIndex);
             }
         }
 

@@ -78,8 +78,8 @@ internal sealed record ReplicaOptions
     public long MaxRetainedBytes { get; init; } = 256L << 20;
 
     /// <summary>
-    /// Bytes of log that a leader keeps for a member which is collecting a snapshot (S4); beyond, it may have to
-    /// collect another one.
+    /// Bytes of log that a leader keeps for a member which collects a snapshot, or catches up behind it (S4). Beyond
+    /// that, the member may have to collect another one.
     /// </summary>
     public long MaxPinnedBytes { get; init; } = 4L << 30;
 

@@ -9,8 +9,8 @@ namespace Loom.Raft.Replica;
 /// <summary>
 /// How far the log may be cut after a checkpoint. Never above the checkpoint before it, to which this member may have
 /// to fall back (L9). A tail stays for members that are a little behind, and a leader keeps what members that it hears
-/// still lack, each up to a bound in bytes; beyond that a snapshot is the shorter way. While a member collects one, the
-/// log is kept from there on (S4).
+/// still lack, each up to a bound in bytes; beyond that a snapshot is the shorter way. While a member collects one, and
+/// until it has caught up, the log is kept from there on (S4).
 /// A pure policy: it only says an index.
 /// </summary>
 internal sealed class LogRetention(ReplicaOptions options)
@@ -24,8 +24,7 @@ internal sealed class LogRetention(ReplicaOptions options)
     /// <param name="applied">Everything up to here is applied here.</param>
     /// <param name="log">The log.</param>
     /// <param name="peers">On a leader: the others. Elsewhere empty.</param>
-    /// <param name="pinned">The least index that a member collecting a snapshot was told; long.MaxValue: no member was
-    /// told one.</param>
+    /// <param name="pinned">The least index that such a member needs; long.MaxValue: there is none.</param>
     public long Limit(
         long now,
         long previous,

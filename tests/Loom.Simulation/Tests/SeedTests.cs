@@ -53,6 +53,7 @@ internal sealed class SeedTests
             "the simulator let a sole voter take writes faster than a window of one entry carries them to a new member"
         ),
         (946563, "the simulator demanded a write through a member that a late change had removed"),
+        (965696, "a leader cut its log as soon as a member had its snapshot, so the member needed the next one"),
         (2139149, "the simulator held up a snapshot for longer than it gives a healed cluster"),
     ];
 
