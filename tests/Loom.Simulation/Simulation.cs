@@ -381,7 +381,15 @@ internal sealed class Simulation
                 && (!cluster.WorkloadEnded || m.Applied == cluster.Checker.HighestCommit)
             )
             && cluster.Observers.HaveCaughtUp();
-        if (cluster.WorkloadEnded && !cluster.Scheduler.RunUntil(cluster.Scheduler.Now + bound, Converged))
+
+        // As in Demand, a late change may have removed one of them.
+        bool ConvergedWithoutRemoved() =>
+            cluster.Changes.AreOn && members.RemoveAll(m => !Present().Contains(m)) > 0 && Converged();
+        if (
+            cluster.WorkloadEnded
+            && !cluster.Scheduler.RunUntil(cluster.Scheduler.Now + bound, Converged)
+            && !ConvergedWithoutRemoved()
+        )
         {
             throw new SimulationFailure(
                 "no-liveness",

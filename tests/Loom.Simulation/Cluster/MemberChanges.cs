@@ -12,6 +12,7 @@ namespace Loom.Simulation.Cluster;
 /// </summary>
 internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
 {
+    private readonly HashSet<MemberId> removed = [];
     private readonly MembershipDraw draw = new(cluster, random.Split("draw"));
     private readonly SimRandom proofs = random.Split("proofs");
     private int open;
@@ -182,6 +183,7 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
     private void Ask(SimMember member, MembershipChange change, long timeout, Action<MembershipCompletion?> answered)
     {
         open++;
+        removed.UnionWith(change.Steps.Where(step => step.Kind == MemberStepKind.Remove).Select(step => step.Id));
         cluster.Coverage.Changes++;
         cluster.Checker.Membership.Asked(change);
         cluster.Checker.Datacenters.Asked(change);
@@ -267,6 +269,21 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
         && !member.HasIdOfItsOwn
         && member.Known.ClaimOf(member.Id) < 0;
 
+    /// <summary>A caller has removed the newcomer, and not the member whose disk is gone. A removed member stays out.</summary>
+    private bool IsRemovedBeforeItsPredecessor(Configuration now, SimMember member) =>
+        removed.Contains(member.Id)
+        && cluster.Checker.IsSettled
+        && !now.IsJoint
+        && now.Find(member.Id) is null
+        && now.Members.Any(m => m.Name == member.Place.Name && m.Incarnation != 0);
+
+    private void ReplaceDisk(SimMember machine)
+    {
+        machine.End(MemberEnd.Killed);
+        machine.Replace();
+        cluster.Scheduler.After(random.Tail(cluster.Swarm.ElectionTimeout), machine.Start);
+    }
+
     /// <summary>The operator: a machine whose place is open, and that still runs with its former disk, gets another.</summary>
     private void Attend()
     {
@@ -276,10 +293,13 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
             SimMember machine = cluster.Members[cluster.NumberOf(place.Id)];
             if (machine.Id != place.Id && !machine.IsSeeking)
             {
-                machine.End(MemberEnd.Killed);
-                machine.Replace();
-                cluster.Scheduler.After(random.Tail(cluster.Swarm.ElectionTimeout), machine.Start);
+                ReplaceDisk(machine);
             }
+        }
+
+        foreach (SimMember machine in cluster.Members.Where(m => m.IsUp && IsRemovedBeforeItsPredecessor(now, m)))
+        {
+            ReplaceDisk(machine);
         }
 
         foreach (

@@ -307,7 +307,7 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         {
             cluster.Coverage.Wiped++;
             member.End(MemberEnd.Killed);
-            member.Wipe(pastTheGate: own.Chance(0.6) && !cluster.VotesMove);
+            member.Wipe(pastTheGate: own.Chance(0.6) && !cluster.VotesMove && !HasDeposedLeader());
             SimMember other =
                 own.Chance(0.5) && cluster.Members.FirstOrDefault(m => m.IsLeader) is { } leader
                     ? leader
@@ -320,6 +320,13 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
             }
         }
     }
+
+    /// <summary>
+    /// An emptied member has forgotten the newer term, and would confirm such a leader. Only the handshake prevents that
+    /// (E1), so the fault that skips the handshake is left out then.
+    /// </summary>
+    private bool HasDeposedLeader() =>
+        cluster.Members.Any(m => m.IsLeader && m.Process.Core.Term < cluster.Checker.HighestTerm);
 
     /// <summary>Somebody has just begun to lead.</summary>
     public void LeaderSeen(SimMember leader, long term)

@@ -54,6 +54,9 @@ internal sealed class SeedTests
         ),
         (946563, "the simulator demanded a write through a member that a late change had removed"),
         (965696, "a leader cut its log as soon as a member had its snapshot, so the member needed the next one"),
+        (971254, "the simulator let an emptied member skip the handshake, and it confirmed a deposed leader"),
+        (978583, "the simulator's operator removed a newcomer, and waited for it to come back"),
+        (987796, "the simulator demanded that a member converge which a late change had removed"),
         (2139149, "the simulator held up a snapshot for longer than it gives a healed cluster"),
     ];
 
