@@ -207,8 +207,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: loom, instance: a}
             exp_annotations:
-              summary: A record is damaged on a.
-              description: Its reads of that record fail. Run loom status, which names the file and says what to do.
+              summary: A value has no good copy on a.
+              description: Reads of its key fail. Run loom doctor, which names the key and says what to do.
 
   - name: "LoomDiskNearlyFull: -1 is not known"
     interval: 1m

@@ -101,12 +101,12 @@ groups:
           description: Puts are refused. Run loom status, which names the member and says what to do.
 
       - alert: LoomRecordsDamaged
-        expr: loom_store_damaged == 1
+        expr: loom_store_damaged > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: A record is damaged on {{ $labels.instance }}.
-          description: Its reads of that record fail. Run loom status, which names the file and says what to do.
+          summary: A value has no good copy on {{ $labels.instance }}.
+          description: Reads of its key fail. Run loom doctor, which names the key and says what to do.
 
       # -1 means that the free space is not known.
       - alert: LoomDiskNearlyFull

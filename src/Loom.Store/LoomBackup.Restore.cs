@@ -173,7 +173,7 @@ public static partial class LoomBackup
         using (
             LoomStateMachine machine = new(
                 new KeyIndex(),
-                LoomStoreFactory.Records(options, isAlone: static () => false)
+                LoomStoreFactory.Records(options, sources: static () => null)
             )
         )
         {

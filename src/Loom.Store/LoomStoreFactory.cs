@@ -12,6 +12,7 @@ using Loom.Store.Inspection;
 using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
+using Loom.Store.Repair;
 using Loom.Store.Replica;
 using Loom.Store.Storage;
 using Loom.Store.Tracing;
@@ -31,9 +32,6 @@ internal static class LoomStoreFactory
     // An applier that pauses for less has found space, or takes less in at a time.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
-    // How long a thread that has met damage waits to learn whether there are other members.
-    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
-
     public static async ValueTask<StoreReplica> OpenAsync(LoomOptions options, CancellationToken cancellationToken)
     {
         if (options.TestReplica is StoreReplica lent)
@@ -49,17 +47,15 @@ internal static class LoomStoreFactory
         copy.LoggerFactory = new JournalLog(journal, copy.LoggerFactory ?? NullLoggerFactory.Instance);
         RaftNode? node = null;
 
-        // Damage may be met while the node still opens. If that does not end, the member assumes the worse case.
-        TaskCompletionSource opening = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        bool HasOnlyCopy() =>
-            scratch is null
-            && !(opening.Task.Wait(OpenTimeout, CancellationToken.None) && node?.Configuration.Members.Count > 1);
-        LoomStateMachine machine = new(new KeyIndex(), Records(copy, HasOnlyCopy)) { Audit = Audit(copy) };
+        LoomStateMachine machine = new(new KeyIndex(), Records(copy, () => RecordRpc.Sources(Volatile.Read(ref node))))
+        {
+            Audit = Audit(copy),
+        };
         EventKeeper? events = null;
         try
         {
             node = await RaftNode.OpenAsync(copy.ToRaft(), machine, cancellationToken).ConfigureAwait(false);
-            opening.SetResult();
+            RecordRpc.Serve(node.Rpc, machine);
 
             // Only now the directory is locked, and is the one that stays: a damaged one was put aside.
             events = new EventKeeper(journal, node, copy);
@@ -91,7 +87,6 @@ internal static class LoomStoreFactory
         }
         catch (Exception exception)
         {
-            _ = opening.TrySetResult();
             if (events is not null)
             {
                 await events.DisposeAsync().ConfigureAwait(false);
@@ -294,8 +289,8 @@ internal static class LoomStoreFactory
     }
 
     /// <param name="options">The member's.</param>
-    /// <param name="isAlone">Whether no other member has the records.</param>
-    internal static RecordDirectory Records(LoomOptions options, Func<bool> isAlone)
+    /// <param name="sources">The other members.</param>
+    internal static RecordDirectory Records(LoomOptions options, Func<IReadOnlyList<CopySource>?> sources)
     {
         ILogger log = Log(options);
         return new RecordDirectory(
@@ -304,8 +299,8 @@ internal static class LoomStoreFactory
             {
                 MemoryBytes = PowerOfTwo(options.RecordMemoryBytes),
                 BeforeAllocate = options.BeforeAllocateRecords,
-                IsAlone = isAlone,
-                OnDamage = damage => log.LogError(StoreEvents.RecordFileDamaged, "{Damage}", damage),
+                Sources = sources,
+                Log = log,
             },
             error =>
                 log.LogCritical(

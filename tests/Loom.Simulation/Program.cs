@@ -77,9 +77,11 @@ internal static class Program
 
     private static int RunFleet(ulong seed, int observers, bool verbose)
     {
-        if (seed < Swarm.FirstWithObservers)
+        if (seed is < Swarm.FirstWithObservers or >= Swarm.FirstWithDamagedRecords)
         {
-            Console.Error.WriteLine($"Seed {seed} has no observers. Take a seed from {Swarm.FirstWithObservers} on.");
+            Console.Error.WriteLine(
+                $"Seed {seed} has no observers. Take a seed from {Swarm.FirstWithObservers} to {Swarm.FirstWithDamagedRecords - 1}."
+            );
             return 2;
         }
 
@@ -180,6 +182,7 @@ internal static class Program
             starts from a checkpoint     {total.Restored}
             log truncations              {total.Truncated}
             states from another member   {total.Installed} (transfers resumed {total.Resumed}, switches made up for {total.Finished}, of members without a state {total.StatesLost})
+            damaged records              {total.RecordsDamaged} (repaired {total.Repaired}, lacked by a snapshot {total.Stubs}; appliers that waited {total.DataPauses}, for a snapshot {total.DataPausesReplaced})
             leases ended by time         {total.LeasesEnded} (asked for too early, and spared: {total.LeasesSpared})
             reads by a read lease        {total.LeaseReads} at once, {total.LeaseWaits} after a wait
             observers                    {fed.Joined} (paused {fed.Hung}, stopped by a wrong state {fed.WrongStates})

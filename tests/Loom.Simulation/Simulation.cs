@@ -115,6 +115,11 @@ internal sealed class Simulation
             DemandConverged(Present(), "everybody");
         }
 
+        if (swarm.DamageRecordsEvery > 0)
+        {
+            new RecordDamage(cluster).DemandRepaired();
+        }
+
         CheckHistory();
     }
 
@@ -221,7 +226,10 @@ internal sealed class Simulation
     private bool AnyMoved() => cluster.Members.Any(m => m.HasMoved);
 
     private bool AllAreComplete() =>
-        !cluster.VotesMove && cluster.Swarm.MoveEvery == 0 && !AnyMoved() && !cluster.Members.Any(m => m.HasLostState);
+        !cluster.VotesMove
+        && cluster.Swarm is { MoveEvery: 0, DamageRecordsEvery: 0 }
+        && !AnyMoved()
+        && !cluster.Members.Any(m => m.HasLostState);
 
     /// <summary>
     /// Whoever lost its disk has its old role under its new id, its old id is gone, and nobody helped (E1).

@@ -22,6 +22,13 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
     /// </summary>
     public Action<Action> Later { get; set; } = static act => act();
 
+    /// <summary>Puts something around each store that is opened. It is told whether that is for an installation.</summary>
+    public Func<MemoryRecordStore, bool, IRecordStore> Wrap { get; set; } = static (records, _) => records;
+
+    /// <summary>The records that no start can lose: those of the oldest checkpoint.</summary>
+    public IEnumerable<RecordKey> Durable =>
+        checkpoints.Take(1).SelectMany(kept => kept.Records).Select(record => record.Key);
+
     /// <summary>
     /// The newest checkpoint is damaged on the disk: the next open finds out. Nothing happens without one.
     /// </summary>
@@ -68,7 +75,7 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
         }
 
         return origin.LogBase == 0 || origin.StartOver
-            ? new OpenedRecords(new MemoryRecordStore(Begin), null, 0)
+            ? new OpenedRecords(Wrap(new(Begin), false), null, 0)
             : throw new SnapshotNeededException(origin.LogBase, "no checkpoint is whole");
     }
 
@@ -118,11 +125,15 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
         foreach ((RecordKey key, byte[] record) in kept.Records)
         {
             records.Append(key, record);
-            rebuild.Add(key, RecordCodec.ReadHeader(key, record), RecordMark.Of(key, record));
+            rebuild.Add(key, RecordCodec.ReadHeader(key, record), RecordPieces.MarkOf(key, record));
         }
 
         rebuild.Finish();
-        return new OpenedRecords(records, kept.State, checkpoints.Count > 1 ? checkpoints[^2].State.At.Index : 0);
+        return new OpenedRecords(
+            Wrap(records, false),
+            kept.State,
+            checkpoints.Count > 1 ? checkpoints[^2].State.At.Index : 0
+        );
     }
 
     private void Adopt(Kept whole)
@@ -141,7 +152,7 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
         private Kept? whole;
         private bool adopted;
 
-        public IRecordStore Records => records;
+        public IRecordStore Records => field ??= directory.Wrap(records, true);
 
         public void Complete(StoredState state)
         {
@@ -161,7 +172,7 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
         {
             if (!adopted)
             {
-                records.Dispose();
+                Records.Dispose();
             }
         }
     }

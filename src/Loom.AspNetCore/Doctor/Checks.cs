@@ -160,11 +160,32 @@ internal static class Checks
         "Put the data directory on a local SSD, and move other heavy writers to another disk."
     );
 
-    public static readonly Check RecordsDamaged = Add(
-        "records-damaged",
-        "A member's records are damaged",
-        "A read or the daily scrub found a record whose checksum does not match. On this member, reads of it fail, and so may backups. Other members have their own copies.",
-        "Check the disk. If there are other members, restart this one: it takes their state. Do not restart a member that is alone. Put or delete the key again, compact, save a backup, and restore it."
+    public static readonly Check RecordsRepaired = Add(
+        "records-repaired",
+        "A member has repaired damaged records",
+        "A read or the scrub found records whose checksums did not match. The member took good copies and stored them anew. Nothing is lost.",
+        "Read the kernel's log for errors of this disk. Replace the disk if that happens again: docs/operate/lost-disk.md."
+    );
+
+    public static readonly Check CopyUnreachable = Add(
+        "copy-unreachable",
+        "A damaged value waits for a member that does not respond",
+        "No member that responds has a good copy of the value, so reads of its key fail. A member that is down may have one.",
+        "Start the members that are down, with their data directories. The repair needs no command. Remove a member only if its disk is lost for good."
+    );
+
+    public static readonly Check ValueLost = Add(
+        "value-lost",
+        "A value is lost",
+        "The value is damaged on every member, so reads of its key fail. Other keys are not affected. An older backup may have the value.",
+        "Write the key again: loom put KEY VALUE. Or delete it: loom del KEY."
+    );
+
+    public static readonly Check HistoryLost = Add(
+        "history-lost",
+        "An old value is lost",
+        "The key has been written or deleted since. Only reads and watches of the old revision fail.",
+        "Drop the old revisions: loom compact --all."
     );
 
     public static readonly Check DiskUnreadable = Add(

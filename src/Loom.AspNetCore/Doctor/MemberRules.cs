@@ -58,6 +58,29 @@ internal static class MemberRules
         }
     }
 
+    private static IEnumerable<Finding> Damage(Examined one)
+    {
+        if (one.Root.RepairedRecords > 0)
+        {
+            yield return Checks.RecordsRepaired.Note(
+                $"Damaged records that {one.Name} has repaired: {one.Root.RepairedRecords}.",
+                one.Name
+            );
+        }
+
+        if (one.Root.LostValues is { } values)
+        {
+            Check check = one.Root.CopiesMayBeLeft ? Checks.CopyUnreachable : Checks.ValueLost;
+            yield return check.Critical($"{one.Name} lacks these values: {values}.", one.Name);
+        }
+
+        if (one.Root.LostHistory is { } history)
+        {
+            Check check = one.Root.CopiesMayBeLeft ? Checks.CopyUnreachable : Checks.HistoryLost;
+            yield return check.Warning($"{one.Name} lacks these old values: {history}.", one.Name);
+        }
+    }
+
     private static IEnumerable<Finding> Own(Examined one, ClusterView cluster)
     {
         MemberReport status = one.Facts;
@@ -75,9 +98,9 @@ internal static class MemberRules
             );
         }
 
-        if (one.Root.RecordDamage is { } damage)
+        foreach (Finding finding in Damage(one))
         {
-            yield return Checks.RecordsDamaged.Critical($"On {one.Name}, {damage}", one.Name);
+            yield return finding;
         }
 
         if (one.Root.DiffersAt > 0)

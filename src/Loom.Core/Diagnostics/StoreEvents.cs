@@ -42,7 +42,8 @@ internal static class StoreEvents
     public static readonly EventId RecordsRebuilt = new(3034, nameof(RecordsRebuilt));
     public static readonly EventId RecordsDamaged = new(3035, nameof(RecordsDamaged));
     public static readonly EventId WatchesFailed = new(3036, nameof(WatchesFailed));
-    public static readonly EventId RecordFileDamaged = new(3037, nameof(RecordFileDamaged));
+    public static readonly EventId RecordLost = new(3037, nameof(RecordLost));
+    public static readonly EventId RecordsRepaired = new(3038, nameof(RecordsRepaired));
     public static readonly EventId DirectoryAwaited = new(3050, nameof(DirectoryAwaited));
     public static readonly EventId OpenFailed = new(3051, nameof(OpenFailed));
 }

@@ -60,7 +60,7 @@ internal sealed class RaftMetrics : IDisposable
         meter.Gauge("loom.raft.proposals.pending", pending, "Writes of callers here that wait for their outcome.");
         meter.Gauge(
             "loom.raft.paused",
-            () => status() is { LogPause: null, ApplyPause: null } ? 0 : 1,
+            () => status().SpacePause is null ? 0 : 1,
             "1: the disk is full; nothing is logged or applied."
         );
         meter.Gauge(

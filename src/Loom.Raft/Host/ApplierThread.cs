@@ -202,7 +202,7 @@ internal sealed class ApplierThread
     /// <summary>
     /// As much of a work, from its beginning, as there is space for (S6): its entries may have been applied one by one
     /// before, by the process whose log is replayed here.
-    /// Null: there was none for a single entry, and the member closes.
+    /// Null: not even one entry can be applied, and none will be.
     /// </summary>
     private ApplyWork? Fitting(ApplyWork next)
     {
@@ -210,7 +210,7 @@ internal sealed class ApplierThread
         {
             if (next.Entries.Count == 1)
             {
-                return AwaitSpace(next, obstacle) ? next : null;
+                return AwaitReady(next, obstacle) ? next : null;
             }
             (next, _) = next.SplitAt((next.Entries.Count + 1) / 2);
         }
@@ -257,27 +257,45 @@ internal sealed class ApplierThread
     }
 
     /// <summary>
-    /// Before the first entry, not in the middle of one (S6). False: the member closes; what waits is applied after the
-    /// next start.
+    /// Before the first entry, not in the middle of one (S6, S9). False: the work is not applied. The member closes, or a
+    /// snapshot takes its place.
     /// </summary>
-    private bool AwaitSpace(ApplyWork next, string? obstacle)
+    private bool AwaitReady(ApplyWork next, string? obstacle)
     {
-        loop.Bring(new ApplyPaused(obstacle));
+        ApplyPaused? told = null;
+        bool isReplaced;
         do
         {
+            if (told?.LacksData != applier.LacksData)
+            {
+                loop.Bring(told = new ApplyPaused(obstacle, applier.LacksData));
+            }
+            _ = work.Wait(SpaceRetry);
             if (stopping)
             {
                 return false;
             }
-            _ = work.Wait(SpaceRetry);
             // Log and records shrink behind checkpoints, which is what gives space back.
-            if (!stopping)
-            {
-                checkpoints.TakeIfDue(now());
-            }
-        } while (!applier.TryReserve(next, out _));
+            checkpoints.TakeIfDue(now());
+        } while (!(isReplaced = TryDropForSnapshot()) && !applier.TryReserve(next, out obstacle));
         loop.Bring(new ApplyPaused(null));
-        return true;
+        return !isReplaced;
+    }
+
+    /// <summary>A snapshot that waits holds every entry that was handed out before it.</summary>
+    private bool TryDropForSnapshot()
+    {
+        lock (waiting)
+        {
+            if (!waiting.Any(static next => next is InstallWork))
+            {
+                return false;
+            }
+            object[] kept = [.. waiting.Where(static next => next is not ApplyWork)];
+            waiting.Clear();
+            Array.ForEach(kept, waiting.Enqueue);
+            return true;
+        }
     }
 
     /// <summary>

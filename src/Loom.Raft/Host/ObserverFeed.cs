@@ -49,7 +49,7 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
     public HelloResponse Admit(PeerHello theirs, X509Certificate2? certificate)
     {
         (RaftNodeStatus status, Configuration members) = (Status, Configuration);
-        PeerHello untold = PeerHello.Untold(ChannelKind.Observer);
+        PeerHello untold = PeerHello.Untold(theirs.Channel);
         if (status.ClusterId == 0)
         {
             return new(HelloVerdict.Unavailable, "its cluster has not formed yet", untold);
@@ -62,7 +62,8 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
 
         // An observer that is refused here still learns of the other members.
         string? obstacle =
-            status.NoQuorum ? "it has no quorum"
+            theirs.Channel == ChannelKind.ObserverRpc ? null
+            : status.NoQuorum ? "it has no quorum"
             : Thread.Observers >= MostObservers ? $"it feeds {MostObservers} observers already"
             : null;
         PeerHello own = untold with { ClusterId = status.ClusterId, From = status.MemberId, Current = members };
@@ -70,6 +71,8 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
     }
 
     public bool TryServe(ChannelWire wire, PeerHello theirs) => Thread.TryAdd(wire, theirs);
+
+    public void Respond(BulkConnection connection) => host.Handlers.ServeObserver(connection);
 
     public string? RefusalOf(PeerHello observer, PolledConnection connection) =>
         RefusalOf(observer, connection.Certificate)?.Reason;

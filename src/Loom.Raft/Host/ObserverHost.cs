@@ -58,14 +58,17 @@ internal sealed class ObserverHost : RaftHost
             Context.NewThread
         );
         loop = Context.NewThread("loom loop", Run);
+        RpcHandlers handlers = new();
         Rpc = new MemberRpc(
-            new RpcHandlers(),
+            handlers,
             () => (id, Board.Configuration),
-            (member, _, _) =>
+            (member, request, _) =>
                 Task.FromResult(
-                    RpcResponse.None(
-                        $"cannot be asked through an observer. {ObserverRefusal.Call(Board.Configuration.Find(member))}"
-                    )
+                    handlers.IsForObservers(request.Topic)
+                        ? follower.Dialler.Call(member, request)
+                        : RpcResponse.None(
+                            $"cannot be asked through an observer. {ObserverRefusal.Call(Board.Configuration.Find(member))}"
+                        )
                 )
         );
     }

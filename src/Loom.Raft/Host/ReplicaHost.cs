@@ -25,7 +25,6 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     private readonly long closeLimit;
     private readonly MemberStart start;
     private readonly Thread loop;
-    private readonly RpcHandlers handlers = new();
     private readonly PeerRpc peerRpc;
 
     /// <summary>Null until the cluster has formed and this member has opened its state.</summary>
@@ -54,13 +53,15 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             throw;
         }
         peerRpc = new PeerRpc(() => start.Peers.Transport);
-        Rpc = new MemberRpc(handlers, () => (Board.Status.MemberId, Board.Configuration), peerRpc.CallAsync);
+        Rpc = new MemberRpc(Handlers, () => (Board.Status.MemberId, Board.Configuration), peerRpc.CallAsync);
         ObserverLevel.Serve(Rpc, () => Feed.Thread.Level);
     }
 
     public override StatusBoard Board => start.Board;
 
     public override MemberRpc Rpc { get; }
+
+    public RpcHandlers Handlers { get; } = new();
 
     public ObserverFeed Feed { get; }
 
@@ -143,7 +144,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     // A member that still opens its state has none to give.
     void IPeerEvents.Serve(BulkConnection connection) => running?.Snapshots.Serve(connection);
 
-    void IPeerEvents.Respond(BulkConnection connection) => handlers.Serve(connection);
+    void IPeerEvents.Respond(BulkConnection connection) => Handlers.Serve(connection);
 
     void IPeerEvents.Failed(Exception error) => Post(new HostFailed(error));
 

@@ -192,7 +192,11 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         maintenance.Tell(configuration);
         RaftNodeStatus status = replica.CaptureStatus();
         LogPause("log", last.LogPause, status.LogPause);
-        LogPause("state machine", last.ApplyPause, status.ApplyPause);
+        LogPause(
+            "state machine",
+            last.ApplyLacksData ? null : last.ApplyPause,
+            status.ApplyLacksData ? null : status.ApplyPause
+        );
         board.Publish(status, configuration);
     }
 

@@ -4,6 +4,7 @@ using Loom.Platform.Tls;
 using Loom.Raft.Consensus;
 using Loom.Raft.Model;
 using Loom.Raft.Observers;
+using Loom.Raft.Rpc;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Host;
@@ -68,6 +69,26 @@ internal sealed class SourceDialler(
         return found is not null;
     }
 
+    /// <summary>Asks a member, on a connection for this one request. It blocks its thread.</summary>
+    public RpcResponse Call(MemberId member, RpcRequest request)
+    {
+        List<string> problems = [];
+        PeerHello hello = Hello() with { Channel = ChannelKind.ObserverRpc };
+        return First(Members?.Find(member)?.PeerUrls ?? [], problems, (address, at) =>
+            dialler.Greet(address, at, hello, Exchange)
+        ) ?? RpcResponse.None($"cannot be reached: {string.Join(" ", problems)}");
+
+        RpcResponse Exchange(BulkConnection connection, HelloResponse response)
+        {
+            using (connection)
+            {
+                return response.Verdict == HelloVerdict.Accepted
+                    ? RpcConnection.Exchange(connection, request)
+                    : throw new WireException(response.Reason);
+            }
+        }
+    }
+
     /// <summary>Ends what is being dialled, from any thread. Nothing is dialled afterwards.</summary>
     public void Close() => dialler.Close();
 
@@ -83,11 +104,12 @@ internal sealed class SourceDialler(
     private T[] Shuffled<T>(IEnumerable<T> items) => [.. items.OrderBy(_ => Draw(long.MaxValue))];
 
     /// <summary>Each address of a name is tried by itself: a frozen member accepts a connection, too.</summary>
-    private SourceConnection? First(
+    private TResult? First<TResult>(
         IEnumerable<string> urls,
         List<string> problems,
-        Func<PeerAddress, IPEndPoint, SourceConnection> dial
+        Func<PeerAddress, IPEndPoint, TResult> dial
     )
+        where TResult : class
     {
         foreach (PeerAddress address in urls.Select(PeerAddress.Parse))
         {

@@ -23,6 +23,12 @@ public sealed record PeerStatus(MemberId Id, bool Connected, long Match, double 
     /// </summary>
     public string Problem { get; init; } = "";
 
+    /// <summary>
+    /// The connections to a frozen member stay open for a while, so its pings count too. A suspicion of 8 is the failure
+    /// detector's own threshold: about two seconds without a ping.
+    /// </summary>
+    internal bool IsHeard => Connected && Suspicion < 8;
+
     /// <summary>Of its clock, compared with this member's. Null: not measured yet.</summary>
     internal Model.ClockRate? ClockRate { get; init; }
 }

@@ -152,6 +152,12 @@ public sealed record RaftNodeStatus
     /// </summary>
     public string? ApplyPause { get; init; }
 
+    /// <summary>The applier pauses for data that another member has, and not for space (S9).</summary>
+    internal bool ApplyLacksData { get; init; }
+
+    /// <summary>Why the log or the applier waits for space; null: neither does.</summary>
+    internal string? SpacePause => LogPause ?? (ApplyLacksData ? null : ApplyPause);
+
     /// <summary>Bytes of the log on disk.</summary>
     public long LogBytes { get; init; }
 

@@ -19,6 +19,9 @@ internal sealed class AppliedState(
     ReplicaEffects effects
 )
 {
+    /// <summary>The applier cannot go on with this state. A member that has got further has a better one (S9).</summary>
+    public bool LacksData { get; set; }
+
     /// <summary>When <see cref="Advance"/> is due.</summary>
     public long NextDeadline => stateSwitch.IsUnderWay ? long.MaxValue : exchange.NextTick;
 
@@ -32,7 +35,7 @@ internal sealed class AppliedState(
         }
 
         stateSwitch.Advance(proposer);
-        stateSwitch.NoticeWanted(exchange.IsQuarantined);
+        stateSwitch.NoticeWanted(exchange.IsQuarantined || LacksData);
         core.LacksState = stateSwitch.Wanted is not null || stateSwitch.IsUnderWay;
         reads.ServeLeased(applyQueue.Applied);
     }

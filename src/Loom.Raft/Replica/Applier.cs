@@ -91,6 +91,9 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         return there;
     }
 
+    /// <inheritdoc cref="IReplicatedStateMachine.LacksData"/>
+    public bool LacksData => machine.LacksData;
+
     /// <summary>The state as it is now, between two works; null: there is none yet.</summary>
     public IStateSnapshot? Capture() => AppliedIndex == 0 ? null : machine.CaptureSnapshot(Position());
 

@@ -70,13 +70,14 @@ internal sealed class ApplyQueue(
         }
     }
 
-    /// <summary>The applier switched to an installed state, behind every work that was out.</summary>
+    /// <summary>The applier switched to an installed state, behind every work that was out, or in their place.</summary>
     public void Jump(in OpenedState installed)
     {
         Debug.Assert(
-            worksOut == 0 && installed.Index > Applied && installed.Index >= log.BaseIndex,
+            installed.Index > HandedOver && installed.Index >= log.BaseIndex,
             "a state is installed above everything that was handed over"
         );
+        worksOut = 0;
         HandedOver = Applied = installed.Index;
         ClusterTime = installed.ClusterTime;
         ApplyHash = installed.ApplyHash;

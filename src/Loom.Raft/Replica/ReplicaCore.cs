@@ -230,7 +230,8 @@ internal sealed class ReplicaCore
                 effects.StatusChanged = true;
                 break;
             case ApplyPaused e:
-                status.ApplyPause = e.Reason;
+                status.ApplyPause = e;
+                state.LacksData = e.LacksData;
                 effects.StatusChanged = true;
                 break;
             case BatchApplied e:

@@ -53,8 +53,8 @@ internal sealed record LogBatchCompleted(long Sequence, Exception? Error) : Repl
 /// </summary>
 internal sealed record LogPaused(string? Reason) : ReplicaEvent;
 
-/// <summary>There is no space to apply what was handed out: it waits (S6). Null: there is, and it goes on.</summary>
-internal sealed record ApplyPaused(string? Reason) : ReplicaEvent;
+/// <summary>What was handed out cannot be applied, and waits: for space (S6), or for data (S9). Null: it goes on.</summary>
+internal sealed record ApplyPaused(string? Reason, bool LacksData = false) : ReplicaEvent;
 
 /// <summary>
 /// The applier finished an <see cref="ApplyWork"/>; works complete in the order in which they were handed out.

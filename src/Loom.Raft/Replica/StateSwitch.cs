@@ -30,9 +30,9 @@ internal sealed class StateSwitch(
     public long? Wanted { get; private set; }
 
     /// <summary>Tells the driver when another snapshot is needed, or none any more.</summary>
-    public void NoticeWanted(bool isQuarantined)
+    public void NoticeWanted(bool isUseless)
     {
-        long? needed = Needed(isQuarantined);
+        long? needed = Needed(isUseless);
         if (needed != Wanted)
         {
             Wanted = needed;
@@ -86,9 +86,9 @@ internal sealed class StateSwitch(
 
     /// <summary>
     /// The leader says so, or the state here ends before the log begins (it was damaged, and given up), or it is wrong
-    /// (S5).
+    /// (S5), or the next entry needs data that it has lost (S9).
     /// </summary>
-    private long? Needed(bool isQuarantined)
+    private long? Needed(bool isUseless)
     {
         if (IsUnderWay)
         {
@@ -97,7 +97,7 @@ internal sealed class StateSwitch(
 
         long neededHere =
             applyQueue.HandedOver < log.BaseIndex ? log.BaseIndex
-            : isQuarantined ? applyQueue.HandedOver + 1
+            : isUseless ? applyQueue.HandedOver + 1
             : 0;
         long needed = Math.Max(consensus.SnapshotNeeded, neededHere);
         return needed == 0 ? null : needed;

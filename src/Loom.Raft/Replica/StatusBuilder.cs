@@ -22,7 +22,7 @@ internal sealed class StatusBuilder(
     public string? LogPause { get; set; }
 
     /// <summary>Why the applier waits for space, or null (S6).</summary>
-    public string? ApplyPause { get; set; }
+    public ApplyPaused ApplyPause { get; set; } = new(null);
 
     public RaftNodeStatus Capture(bool holdsReadLease)
     {
@@ -66,7 +66,8 @@ internal sealed class StatusBuilder(
             QuarantinedAt = exchange.QuarantinedAt,
             StatesDifferAt = exchange.StatesDifferAt,
             LogPause = LogPause,
-            ApplyPause = ApplyPause,
+            ApplyPause = ApplyPause.Reason,
+            ApplyLacksData = ApplyPause.LacksData,
         };
     }
 

@@ -20,6 +20,21 @@ internal sealed class RpcConnection(MemberId peer, BulkDialler dialler) : IDispo
         return connection is null && wasKept ? TryOnce(request, cancellationToken) : reply;
     }
 
+    /// <summary>Sends a request, and waits for its response.</summary>
+    public static RpcResponse Exchange(BulkConnection connection, RpcRequest request)
+    {
+        long sent = MonotonicClock.Nanoseconds;
+        request.Encode(connection.Begin());
+        connection.Send(FrameKind.RpcRequest);
+        (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(RpcResponse.MaxWireBytes);
+        return kind == FrameKind.RpcResponse
+            ? RpcResponse.Decode(body.Span) with
+            {
+                RoundTrip = TimeSpan.FromTicks((MonotonicClock.Nanoseconds - sent) / 100),
+            }
+            : throw new WireException($"{kind} where a reply belongs");
+    }
+
     public void Dispose()
     {
         connection?.Dispose();
@@ -33,16 +48,7 @@ internal sealed class RpcConnection(MemberId peer, BulkDialler dialler) : IDispo
             cancellationToken.ThrowIfCancellationRequested();
             connection ??= dialler.Dial(peer);
             cancellationToken.ThrowIfCancellationRequested();
-            long sent = MonotonicClock.Nanoseconds;
-            request.Encode(connection.Begin());
-            connection.Send(FrameKind.RpcRequest);
-            (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(RpcResponse.MaxWireBytes);
-            return kind == FrameKind.RpcResponse
-                ? RpcResponse.Decode(body.Span) with
-                {
-                    RoundTrip = TimeSpan.FromTicks((MonotonicClock.Nanoseconds - sent) / 100),
-                }
-                : throw new WireException($"{kind} where a reply belongs");
+            return Exchange(connection, request);
         }
         catch (Exception e)
         {

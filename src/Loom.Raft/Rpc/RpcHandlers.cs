@@ -20,10 +20,11 @@ internal sealed class RpcHandlers
     public const int MaxRunning = 32;
 
     private readonly Dictionary<string, Topic> topics = new(StringComparer.Ordinal);
+    private int observerConnections;
 
-    public IDisposable Add(string name, RpcHandler response)
+    public IDisposable Add(string name, RpcHandler response, bool isForObservers = false)
     {
-        Topic topic = new(this, name, response);
+        Topic topic = new(this, name, response) { IsForObservers = isForObservers };
         lock (topics)
         {
             return topics.TryAdd(name, topic)
@@ -54,23 +55,49 @@ internal sealed class RpcHandlers
         }
     }
 
+    public bool IsForObservers(string topic) => Find(topic) is { IsForObservers: true };
+
     /// <summary>Serves one request after the other, on the connection's own thread, until the caller hangs up.</summary>
     public void Serve(BulkConnection connection)
     {
+        while (TryServe(connection, isObserver: false)) { }
+    }
+
+    /// <summary>Serves one request. Beyond <see cref="MaxRunning"/> observers at once, it hangs up instead.</summary>
+    public void ServeObserver(BulkConnection connection)
+    {
         try
         {
-            while (connection.Receive(RpcRequest.MaxWireBytes) is (FrameKind.RpcRequest, ReadOnlyMemory<byte> body))
+            _ = Interlocked.Increment(ref observerConnections) <= MaxRunning && TryServe(connection, isObserver: true);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref observerConnections);
+        }
+    }
+
+    private bool TryServe(BulkConnection connection, bool isObserver)
+    {
+        try
+        {
+            if (connection.Receive(RpcRequest.MaxWireBytes) is not (FrameKind.RpcRequest, ReadOnlyMemory<byte> body))
             {
-                RpcResponse reply = ReplyAsync(RpcRequest.Decode(body.Span), CancellationToken.None)
-                    .GetAwaiter()
-                    .GetResult();
-                reply.Encode(connection.Begin());
-                connection.Send(FrameKind.RpcResponse);
+                return false;
             }
+
+            RpcRequest request = RpcRequest.Decode(body.Span);
+            RpcResponse reply =
+                isObserver && !IsForObservers(request.Topic)
+                    ? RpcResponse.None($"does not answer '{request.Topic}' to an observer")
+                    : ReplyAsync(request, CancellationToken.None).GetAwaiter().GetResult();
+            reply.Encode(connection.Begin());
+            connection.Send(FrameKind.RpcResponse);
+            return true;
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
         {
             // The caller has no more requests, or has given up. It reports that itself.
+            return false;
         }
     }
 
@@ -96,6 +123,8 @@ internal sealed class RpcHandlers
     private sealed class Topic(RpcHandlers owner, string name, RpcHandler response) : IDisposable
     {
         private int running;
+
+        public bool IsForObservers { get; init; }
 
         public Task<RpcResponse> RunAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
         {

@@ -53,6 +53,12 @@ public interface IReplicatedStateMachine
         return true;
     }
 
+    /// <summary>
+    /// The last <see cref="TryReserve"/> failed because the state has lost data that the entries need. The replica then
+    /// also asks for the snapshot of a member that has applied them. It keeps its own state until that has come. Default false.
+    /// </summary>
+    bool LacksData => false;
+
     /// <summary>What a payload asks for, in a few words: for the log line of an entry that took long.</summary>
     string Describe(ReadOnlySpan<byte> payload) => "an entry";
 

@@ -15,6 +15,9 @@ internal enum ChannelKind : byte
 
     /// <summary>Dialled by an observer, and used in both directions.</summary>
     Observer = 5,
+
+    /// <summary>Dialled by an observer for one request.</summary>
+    ObserverRpc = 6,
 }
 
 /// <summary>What a frame's body is. Values are on the wire: never renumber.</summary>

@@ -11,4 +11,7 @@ internal interface IObserverGate
 
     /// <summary>Takes over the wire and its socket, and returns at once. False: the caller keeps them.</summary>
     bool TryServe(ChannelWire wire, PeerHello theirs);
+
+    /// <summary>Responds to one request, on the caller's thread.</summary>
+    void Respond(BulkConnection connection);
 }

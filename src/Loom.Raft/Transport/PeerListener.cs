@@ -110,7 +110,12 @@ internal sealed class PeerListener : IDisposable
                 return;
             }
             ChannelKind channel = hello.Channel;
-            if (peer is null)
+            if (peer is null && channel == ChannelKind.ObserverRpc)
+            {
+                using BulkConnection connection = new(wire!, hello.From, context.Settings.HandshakeLimit);
+                context.Events.Observers!.Respond(connection);
+            }
+            else if (peer is null)
             {
                 isHandedOver = context.Events.Observers!.TryServe(wire!, hello);
             }
@@ -175,7 +180,7 @@ internal sealed class PeerListener : IDisposable
     )
     {
         PeerHello hello = ChannelHandshake.Receive(wire, deadline, context.Now);
-        if (hello.Channel == ChannelKind.Observer)
+        if (hello.Channel is ChannelKind.Observer or ChannelKind.ObserverRpc)
         {
             return GreetObserver(wire, hello) && pending.Remove(node) ? (null, hello) : null;
         }

@@ -3,6 +3,7 @@ using Loom.Store.Audit;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
+using Loom.Store.Rules;
 using Loom.Store.Snapshots;
 using Loom.Store.State;
 using Loom.Store.Watch;
@@ -153,10 +154,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
 
         Hold(new AppliedState(new(kept!, rebuilt!.Index, opened.Records, rebuilt.Content.Complete(), rebuilt.Leases)));
-
-        // Gives back the space that the previous process had not given back yet. Otherwise only applying asks for it,
-        // and where nothing is written, nothing is applied.
-        Trimming.Step(TrimPerBatch);
         Audit?.Jump(found.At.Index, GapReason.NotRecorded);
         return new StateCheckpoint(found.At, opened.PreviousIndex);
     }
@@ -215,7 +212,35 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             largest = Math.Max(largest, Math.Min(most, payload.Length + RecordSpace.PerRecord));
         }
 
-        return Records.TryReserve(bytes, largest, out obstacle);
+        LacksData = false;
+        return Records.TryReserve(bytes, largest, out obstacle) && HasDecidingRecords(payloads, out obstacle);
+    }
+
+    public bool LacksData { get; private set; }
+
+    /// <summary>An entry cannot wait in the middle. So the values on which its outcome depends are read before (S9).</summary>
+    private bool HasDecidingRecords(ReadOnlySpan<ReadOnlyMemory<byte>> payloads, out string? obstacle)
+    {
+        obstacle = null;
+#if LOOM_MUTATIONS
+        if (Raft.Diagnostics.Mutations.On("S9-apply-without-the-value"))
+        {
+            return true;
+        }
+#endif
+        try
+        {
+            foreach (ReadOnlyMemory<byte> payload in payloads)
+            {
+                DecidingRecords.Read(payload, Current.View);
+            }
+        }
+        catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption)
+        {
+            (LacksData, obstacle) = (true, NodeErrors.ApplyNeedsValue);
+        }
+
+        return obstacle is null;
     }
 
     public string Describe(ReadOnlySpan<byte> payload) => CommandWriter.Describe(payload);
@@ -261,7 +286,10 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         {
             return new StateInstallation(at, described, directory.BeginInstall(), () =>
                 Volatile.Write(ref installing, 0)
-            );
+            )
+            {
+                Replaced = Records,
+            };
         }
         catch
         {

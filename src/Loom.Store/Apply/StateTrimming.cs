@@ -44,7 +44,7 @@ internal sealed class StateTrimming
         lock (writer)
         {
             bool isMore = MayTrim && compaction.Step(budget);
-            state.Records.Reclaim(owner);
+            state.Records.Maintain(owner);
             return isMore;
         }
     }
@@ -98,6 +98,9 @@ internal sealed class StateTrimming
     {
         state = next;
         (compaction, owner) = For(next);
+
+        // Now, because where nothing is written, nothing is applied.
+        next.Records.Maintain(owner);
     }
 
     private bool MayTrim =>

@@ -29,7 +29,7 @@ internal static class CommandReader
             MessagePackReader reader = new(payload);
             Expect(ref reader, 3, "command");
             int format = reader.ReadInt32();
-            Command command = format switch
+            Command command = (format & ~CommandWriter.ReadsValuesFlag) switch
             {
                 CommandWriter.Format => ReadBody(ref reader, reader.ReadInt32(), payload),
                 CommandWriter.FormatWithCaller => ReadOfCaller(ref reader, payload),

@@ -9,6 +9,7 @@ namespace Loom.Store.Commands;
 /// <code>
 /// payload     = [ format:1, kind, body ]                         the cluster's own, or the embedding process's
 ///             | [ format:2, kind, [ user, auth revision, body ] ]   a caller's
+///                                                                format + 16: it reads values
 /// put         = [ flags, key, value, lease ]                     flags: 1 previous pair, 2 ignore value, 4 ignore lease
 /// delete      = [ flags, start, end ]                            flags: 1 previous pairs
 /// transaction = [ [compare…], [operation…], [operation…] ]       operation = [ tag, body ]; tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
@@ -28,6 +29,9 @@ internal static class CommandWriter
 {
     public const int Format = 1;
     public const int FormatWithCaller = 2;
+
+    /// <summary>Added to the format if the outcome depends on stored values. So the applier sees that without decoding.</summary>
+    public const int ReadsValuesFlag = 16;
 
     /// <summary>A thread keeps no larger buffer for its next command.</summary>
     private const int MaxKeptBytes = 64 << 10;
@@ -49,7 +53,9 @@ internal static class CommandWriter
         _ = buffer.GetSpan(EstimateBytes(command));
         MessagePackWriter writer = new(buffer);
         writer.WriteArrayHeader(3);
-        writer.Write(command.Caller is null ? Format : FormatWithCaller);
+        writer.Write(
+            (command.Caller is null ? Format : FormatWithCaller) | (ReadsValues(command) ? ReadsValuesFlag : 0)
+        );
         writer.Write((byte)KindOf(command));
         if (command.Caller is { } caller)
         {
@@ -70,6 +76,32 @@ internal static class CommandWriter
     /// <summary>Kind of an encoded command, looked at without decoding it; 0: it is none.</summary>
     public static CommandKind KindOf(ReadOnlySpan<byte> payload) =>
         payload.Length <= KindAt ? 0 : (CommandKind)payload[KindAt];
+
+    public static bool ReadsValues(ReadOnlySpan<byte> payload) =>
+        payload.Length > KindAt && (payload[KindAt - 1] & ReadsValuesFlag) != 0;
+
+    /// <summary>Whether it compares a value, or has a put that keeps the value or the lease of its key.</summary>
+    public static bool ReadsValues(Command command) =>
+        command is PutCommand put
+            ? ReadsValues(put.Put)
+            : command is TransactionCommand transaction && ReadsValues(transaction.Transaction);
+
+    private static bool ReadsValues(Transaction transaction)
+    {
+        for (int i = 0; i < transaction.Compares.Count; i++)
+        {
+            if (transaction.Compares[i].Target == CompareTarget.Value)
+            {
+                return true;
+            }
+        }
+
+        return transaction.Success.Any(ReadsValues) || transaction.Failure.Any(ReadsValues);
+    }
+
+    private static bool ReadsValues(Operation operation) =>
+        operation is PutOperation { IgnoreValue: true } or PutOperation { IgnoreLease: true }
+        || (operation is NestedOperation nested && ReadsValues(nested.Transaction));
 
     /// <summary>The kind in words, for the log.</summary>
     public static string Describe(ReadOnlySpan<byte> payload) =>

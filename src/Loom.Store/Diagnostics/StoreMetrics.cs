@@ -102,7 +102,16 @@ internal sealed class StoreMetrics : IDisposable
                     )),
             "1 for each active alarm."
         );
-        meter.Gauge("loom.store.damaged", () => status().HasDamage ? 1 : 0, "1: a record is damaged on this member.");
+        meter.Gauge(
+            "loom.store.damaged",
+            () => status().Damage.Lost.Count,
+            "Damaged values of which no member that responds has a good copy."
+        );
+        _ = meter.CreateObservableCounter(
+            "loom.store.repaired",
+            () => status().Damage.Repaired,
+            description: "Damaged records that were repaired here."
+        );
         meter.Gauge(
             "loom.store.refuses_puts",
             () => status().SpaceRefusal is null ? 0 : 1,

@@ -22,9 +22,6 @@ internal static class DoctorRpc
     public static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(2);
     public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(15);
 
-    /// <summary>The failure detector's own threshold: about two seconds without a ping.</summary>
-    private const double Suspected = 8;
-
     /// <summary>How long the caller waits for the response, as i32 milliseconds.</summary>
     public static byte[] Wait(TimeSpan wait)
     {
@@ -44,7 +41,6 @@ internal static class DoctorRpc
                 Math.Clamp(milliseconds, ShortestWait.TotalMilliseconds, LongestWait.TotalMilliseconds)
             );
 
-    /// <summary>The connections to a frozen member stay open for a while, so its pings count too.</summary>
     public static bool Hears(RaftNodeStatus status, MemberId other) =>
-        status.Peers.Any(peer => peer.Id == other && peer is { Connected: true, Suspicion: < Suspected });
+        status.Peers.Any(peer => peer.Id == other && peer.IsHeard);
 }

@@ -58,7 +58,7 @@ internal sealed class MemberInspector : IDisposable
                 CpuSeconds = Math.Round(Environment.CpuUsage.TotalTime.TotalSeconds, 3),
                 MemoryBytes = Environment.WorkingSet,
                 Watches = status.Watches,
-                Pause = status.Raft.LogPause ?? status.Raft.ApplyPause,
+                Pause = status.Raft.SpacePause,
                 IsAutopilotIdle = status.Raft.IsAutopilotIdle,
                 LocalReads = metrics.Reads.Local,
                 LeaderReads = metrics.Reads.Total(ReadPath.Leader),
@@ -96,6 +96,7 @@ internal sealed class MemberInspector : IDisposable
     private RootReport Setup()
     {
         LoomOptions inForce = SharedSetting.InForce(node.Configuration, replica.Options);
+        DamageReport damage = replica.Machine.Records.Damage;
         return new RootReport
         {
             Process = machine.Process(),
@@ -104,7 +105,10 @@ internal sealed class MemberInspector : IDisposable
             PreferredDatacenters = inForce.PreferredDatacenters,
             Settings = OwnSettings.Of(inForce),
             Load = replica.Load,
-            RecordDamage = replica.Machine.Records.Damage,
+            RepairedRecords = damage.Repaired,
+            LostValues = damage.NamesOf(isHistory: false),
+            LostHistory = damage.NamesOf(isHistory: true),
+            CopiesMayBeLeft = !damage.AllResponded,
             LastBackup = replica.LastBackup(),
             BackupProblem = replica.BackupProblem(),
             Port = Port?.Examine(),

@@ -24,8 +24,17 @@ internal sealed record RootReport
 
     public string? DiskProblem { get; set; }
 
-    /// <summary>The first damage that a read or the scrub has found in the record files. Null: none.</summary>
-    public string? RecordDamage { get; set; }
+    /// <summary>Damaged records that the member has repaired.</summary>
+    public long RepairedRecords { get; set; }
+
+    /// <summary>Names the keys whose values are damaged, and have no good copy. Null: none.</summary>
+    public string? LostValues { get; set; }
+
+    /// <summary>The same for values that later writes have replaced or deleted.</summary>
+    public string? LostHistory { get; set; }
+
+    /// <summary>A member that was not reached may have a good copy of them.</summary>
+    public bool CopiesMayBeLeft { get; set; }
 
     /// <summary>How many recent flushes of the log <see cref="FlushMilliseconds"/> is the median of.</summary>
     public int Flushes { get; set; }

@@ -278,7 +278,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
                 InUseBytes = state.Sizes.InUseBytes,
                 MakesRoom = !history.UnderWay.IsCompleted,
                 FreeBytes = bytes,
-                Pause = raft.LogPause ?? raft.ApplyPause,
+                Pause = raft.SpacePause,
             }
         );
         if (orders.Refusal != refusal)

@@ -24,15 +24,15 @@ internal sealed record CheckpointReport
     /// <summary>Live keys.</summary>
     public long Keys { get; init; }
 
-    /// <summary>Records, each with its checksum verified unless <see cref="Damage"/> says otherwise.</summary>
+    /// <summary>Versions of keys, and deletions.</summary>
     public long Records { get; init; }
 
     /// <summary>Bytes of them.</summary>
     public long Bytes { get; init; }
 
-    /// <summary>What is wrong with it; null: it is whole.</summary>
+    /// <summary>Why it cannot be used; null: it can.</summary>
     public string? Damage { get; init; }
 
-    /// <summary>Its records are damaged, but a start may read hints in place of the damaged file.</summary>
-    public bool HasHints { get; init; }
+    /// <summary>Names the records whose values are damaged. They do not keep a member from starting. Null: none.</summary>
+    public string? DamagedRecords { get; init; }
 }

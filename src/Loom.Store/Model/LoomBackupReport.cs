@@ -33,6 +33,12 @@ public sealed record LoomBackupReport
     /// <summary>Records: versions of keys, and deletions.</summary>
     public required long Records { get; init; }
 
+    /// <summary>
+    /// Keys whose values the backup lacks, because no member had a good copy. After a restore, reads of these keys fail
+    /// until they are written again.
+    /// </summary>
+    public long LostValues { get; init; }
+
     /// <summary>Index of the last entry of the log in it.</summary>
     public required long Index { get; init; }
 

@@ -59,8 +59,8 @@ public sealed record LoomStatus
     /// </summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
-    /// <summary>A read or the scrub has found a damaged record. <see cref="Warnings"/> says where.</summary>
-    internal bool HasDamage { get; init; }
+    /// <summary>The damaged records of this replica.</summary>
+    internal Model.DamageReport Damage { get; init; } = Model.DamageReport.None;
 
     /// <summary>What may be lost: "You can lose any one datacenter." (PlacementProof).</summary>
     public string Placement { get; init; } = "";

@@ -60,6 +60,9 @@ internal static class NodeErrors
             : new LoomException(code, message, WriteOutcome.NotApplied, exception);
     }
 
+    public const string ApplyNeedsValue =
+        "A committed write needs a damaged value, and no member that responds has a good copy. Start the members that are down, and run loom doctor";
+
     /// <summary>Unknown, because the caller does not learn which branch ran, or what the write replaced.</summary>
     public static OutcomeUnknownException ResponseDamaged(LoomException damage) =>
         new(damage.Code, $"The write was committed, but its response needs a damaged record. {damage.Text}", damage);

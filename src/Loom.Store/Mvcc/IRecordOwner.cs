@@ -12,6 +12,15 @@ internal interface IRecordOwner
     /// <summary>Whether the state, or a reader of it, may still ask for the record of this version of a key.</summary>
     bool Needs(ReadOnlySpan<byte> key, RecordKey at);
 
+    /// <summary>Whether this is the value that the key has now.</summary>
+    bool IsNewest(ReadOnlySpan<byte> key, RecordKey at);
+
+    /// <summary>
+    /// The keys of those records that are needed, by a walk over the whole index. The key of a record that is not
+    /// published yet is empty.
+    /// </summary>
+    SortedDictionary<RecordKey, byte[]> KeysOf(SortedSet<RecordKey> records);
+
     /// <summary>
     /// Runs a step in the writer's place, between two batches: it may append. No longer than a fraction of a
     /// millisecond.

@@ -1,3 +1,5 @@
+using Loom.Store.Model;
+
 namespace Loom.Store.Mvcc;
 
 /// <summary>Key of a record: a revision (S1). Sub counts the changes inside one transaction from 0.</summary>
@@ -15,7 +17,7 @@ internal interface IRecordReads
     /// <summary>
     /// Reads one record into a fresh or shared array that the caller must not change. Synchronous; a cold one costs a
     /// disk read. Not found for a key that the index calls live is damage: only the caller knows what is live. A
-    /// removed record may still be found.
+    /// removed record may still be found. Of a damaged record without a good copy it gives the <see cref="RecordStub"/>.
     /// </summary>
     bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record);
 
@@ -31,13 +33,13 @@ internal interface IRecordReads
 /// survives a crash is the newest checkpoint. Each record is written once.
 /// One writer (the applier); readers from any thread. A record carries a checksum seeded with its key and is verified
 /// at every read:
-/// damage throws, it is never served. Disposed after the applier has ended; readers may be under way, and one that
+/// damage is repaired, and never served. Disposed after the applier has ended; readers may be under way, and one that
 /// comes later meets a closed store.
 /// </summary>
 internal interface IRecordStore : IRecordReads, IDisposable
 {
-    /// <summary>The first damage that was found since it was opened: the file and the place. Null: none.</summary>
-    string? Damage => null;
+    /// <summary>What it has repaired, and what it cannot (S9).</summary>
+    DamageReport Damage => DamageReport.None;
 
     /// <summary>Appends a record. Reads see it at once. The writer publishes the revision afterwards.</summary>
     void Append(RecordKey key, ReadOnlySpan<byte> record);
@@ -70,12 +72,12 @@ internal interface IRecordStore : IRecordReads, IDisposable
     bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed) => false;
 
     /// <summary>
-    /// Gives space back where there is much to give: what the owner does not need. The writer's thread; returns at
-    /// once, the work is done by a thread of the store's own. Call it often.
+    /// Gives space back where there is much to give: what the owner does not need. From the first call on it also stores
+    /// repaired records. The writer's thread; returns at once, the work is done by threads of the store. Call it often.
     /// </summary>
-    void Reclaim(IRecordOwner owner) { }
+    void Maintain(IRecordOwner owner) { }
 
-    /// <summary>A checkpoint would give space back, although nothing was appended since the last one.</summary>
+    /// <summary>A checkpoint would give space back or keep a repair, although nothing was appended since the last one.</summary>
     bool WantsCheckpoint => false;
 
     /// <summary>

@@ -21,20 +21,39 @@ internal static class RecordCodec
     public const byte Head = Layout | 0x02;
     public const byte Piece = Layout | 0x04;
 
+    /// <summary>First byte of what stands for a record without its value (<see cref="RecordStub"/>).</summary>
+    public const byte Stub = Layout | 0x08;
+
     private const byte Tombstone = 0x01;
 
     public static int Size(in Change change) => HeaderBytes + change.Key.Length + change.Value.Length;
 
     public static void Write(in Change change, Span<byte> record)
     {
-        record[0] = (byte)(Layout | (change.IsTombstone ? Tombstone : 0));
-        BinaryPrimitives.WriteInt64LittleEndian(record[1..], change.Create);
-        BinaryPrimitives.WriteInt64LittleEndian(record[9..], change.Version);
-        BinaryPrimitives.WriteInt64LittleEndian(record[17..], change.Lease);
-        BinaryPrimitives.WriteInt32LittleEndian(record[25..], change.Key.Length);
-        change.Key.Span.CopyTo(record[HeaderBytes..]);
+        WriteHeader(
+            Layout,
+            new(change.Key.Span, change.IsTombstone, change.Create, change.Version, change.Lease),
+            record
+        );
         change.Value.Span.CopyTo(record[(HeaderBytes + change.Key.Length)..]);
     }
+
+    /// <summary>Writes all that stands before the value.</summary>
+    public static void WriteHeader(byte layout, in RecordHeader header, Span<byte> record)
+    {
+        record[0] = (byte)(layout | (header.IsTombstone ? Tombstone : 0));
+        BinaryPrimitives.WriteInt64LittleEndian(record[1..], header.Create);
+        BinaryPrimitives.WriteInt64LittleEndian(record[9..], header.Version);
+        BinaryPrimitives.WriteInt64LittleEndian(record[17..], header.Lease);
+        BinaryPrimitives.WriteInt32LittleEndian(record[25..], header.Key.Length);
+        header.Key.CopyTo(record[HeaderBytes..]);
+    }
+
+    public static byte LayoutOf(ReadOnlySpan<byte> record) => (byte)(record[0] & ~Tombstone);
+
+    /// <summary>A copy that begins with another layout.</summary>
+    public static byte[] WithLayout(ReadOnlySpan<byte> record, byte layout) =>
+        [(byte)(layout | (record[0] & Tombstone)), .. record[1..]];
 
     public static bool HasLease(ReadOnlySpan<byte> record) =>
         record.Length >= HeaderBytes && BinaryPrimitives.ReadInt64LittleEndian(record[17..]) != 0;
@@ -47,7 +66,8 @@ internal static class RecordCodec
     /// <summary>What the index needs of a record.</summary>
     public static RecordHeader ReadHeader(RecordKey at, ReadOnlySpan<byte> record)
     {
-        int keyLength = CheckLayout(at, record, record.Length > 0 && record[0] is Head or Piece ? record[0] : Layout);
+        byte layout = record.Length > 0 && LayoutOf(record) is Head or Piece or Stub ? LayoutOf(record) : Layout;
+        int keyLength = CheckLayout(at, record, layout);
         return new RecordHeader(
             record.Slice(HeaderBytes, keyLength),
             IsTombstone(record),
@@ -82,22 +102,25 @@ internal static class RecordCodec
     /// <summary>Length of the key.</summary>
     private static int CheckLayout(RecordKey at, ReadOnlySpan<byte> record, byte layout = Layout)
     {
-        if (record.Length < HeaderBytes || (record[0] & ~Tombstone) != layout)
+        if (record.Length < HeaderBytes || LayoutOf(record) != layout)
         {
-            throw new LoomException(
-                LoomErrorCode.Corruption,
-                $"the record of revision {at.Main}.{at.Sub} has an unknown layout. Restart this member with an empty records directory: it is rebuilt from the log."
-            );
+            throw RecordStub.Is(record)
+                ? RecordStub.ValueLost(at, Key(record))
+                : Malformed(at, "has an unknown layout");
         }
 
         int keyLength = BinaryPrimitives.ReadInt32LittleEndian(record[25..]);
         return (uint)keyLength <= (uint)(record.Length - HeaderBytes)
             ? keyLength
-            : throw new LoomException(
-                LoomErrorCode.Corruption,
-                $"the record of revision {at.Main}.{at.Sub} has a key of {keyLength} bytes in {record.Length}. Restart this member with an empty records directory: it is rebuilt from the log."
-            );
+            : throw Malformed(at, $"has a key of {keyLength} bytes in {record.Length}");
     }
+
+    /// <summary>Its checksum matches, so no disk did this. A restart builds the index anew, and verifies it.</summary>
+    public static LoomException Malformed(RecordKey at, string what) =>
+        new(
+            LoomErrorCode.Corruption,
+            $"The record of revision {at.Main}.{at.Sub} {what}. Nothing was changed. Check the memory of this machine, and restart the member."
+        );
 }
 
 /// <summary>What the index, and the table of leases, need of a record.</summary>

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace Loom.Store.Mvcc;
 
 /// <summary>
@@ -7,8 +5,8 @@ namespace Loom.Store.Mvcc;
 /// whole. A reader gets the record as it was, so nothing else knows of it:
 /// the state and its hashes are the same on members that store it otherwise.
 /// <code>
-/// head    at main.sub               layout 0x12 │ create, version, lease, key as ever │ i32 bytes of the value │ u64 hash of the whole record (RecordMark)
-/// piece i at main.-(1 + 16 sub + i)  layout 0x14 │ the same                            │ 1 MiB of the value; the last one less
+/// head    at main.sub                layout 0x12 │ as the record's stub (RecordStub)
+/// piece i at main.-(1 + 16 sub + i)  layout 0x14 │ create, version, lease, key as ever │ 1 MiB of the value; the last one less
 /// </code>
 /// Pieces have the key in them, because the store asks with it whether a record is still needed.
 /// </summary>
@@ -22,7 +20,6 @@ internal static class RecordPieces
 
     private const int MaxPieces = 16;
     private const int PieceBytes = 1 << 20;
-    private const int HeadBytes = sizeof(int) + sizeof(ulong);
 
     /// <summary>Key of a piece.</summary>
     public static RecordKey KeyOf(RecordKey record, int piece) =>
@@ -37,60 +34,68 @@ internal static class RecordPieces
     /// <summary>Which piece stands at a key, as a bit.</summary>
     public static int BitOf(RecordKey at) => 1 << ((-1 - at.Sub) % MaxPieces);
 
-    /// <summary>Cuts a record: its pieces first, its head last.</summary>
+    /// <summary>Whether a record, or the one that a stub stands for, is stored in pieces.</summary>
+    public static bool IsCut(ReadOnlySpan<byte> record) =>
+        (RecordStub.Is(record) ? RecordStub.MarkOf(record).Bytes : record.Length) > MaxWholeBytes;
+
+    /// <summary>Cuts a record: its pieces first, its head last. Of a stub, each piece is a stub.</summary>
     public static void Cut(RecordKey at, ReadOnlySpan<byte> record, Action<RecordKey, byte[]> append)
     {
-        int valueAt = RecordCodec.HeaderBytes + RecordCodec.Key(record).Length;
-        ReadOnlySpan<byte> value = record[valueAt..];
-        for (int i = 0; i < Count(value.Length); i++)
+        RecordHeader header = RecordCodec.ReadHeader(at, record);
+        RecordMark mark = MarkOf(at, record);
+        int valueAt = RecordCodec.HeaderBytes + header.Key.Length;
+        for (int i = 0, from = valueAt; from < mark.Bytes; i++, from += PieceBytes)
         {
-            ReadOnlySpan<byte> part = value[(i * PieceBytes)..Math.Min(value.Length, (i + 1) * PieceBytes)];
-            append(KeyOf(at, i), [RecordCodec.Piece, .. record[1..valueAt], .. part]);
+            int length = Math.Min(PieceBytes, mark.Bytes - from);
+            append(
+                KeyOf(at, i),
+                RecordStub.Is(record)
+                    ? RecordStub.Of(header, new(0, valueAt + length))
+                    : [RecordCodec.Piece, .. record[1..valueAt], .. record.Slice(from, length)]
+            );
         }
 
-        byte[] head = [RecordCodec.Head, .. record[1..valueAt], .. new byte[HeadBytes]];
-        BinaryPrimitives.WriteInt32LittleEndian(head.AsSpan(valueAt), value.Length);
-        BinaryPrimitives.WriteUInt64LittleEndian(head.AsSpan(valueAt + sizeof(int)), RecordMark.Of(at, record).Hash);
-        append(at, head);
+        append(at, RecordCodec.WithLayout(RecordStub.Of(header, mark), RecordCodec.Head));
     }
 
     /// <summary>Whether what is stored at a key is the head of a record in pieces.</summary>
-    public static bool IsHead(ReadOnlySpan<byte> stored) =>
-        stored.Length >= RecordCodec.HeaderBytes + HeadBytes
-        && stored[0] == RecordCodec.Head
-        && stored.Length == RecordCodec.HeaderBytes + BinaryPrimitives.ReadInt32LittleEndian(stored[25..]) + HeadBytes;
+    public static bool IsHead(ReadOnlySpan<byte> stored) => RecordStub.HasForm(stored, RecordCodec.Head);
 
-    /// <summary>The mark of the record that is stored so, in pieces or whole.</summary>
+    /// <summary>The mark of the record that is stored so: whole, in pieces, or as a stub.</summary>
     public static RecordMark MarkOf(RecordKey at, ReadOnlySpan<byte> stored) =>
-        IsHead(stored)
-            ? new RecordMark(
-                BinaryPrimitives.ReadUInt64LittleEndian(stored[^sizeof(ulong)..]),
-                stored.Length - HeadBytes + ValueBytes(stored),
-                RecordCodec.HasLease(stored)
-            )
-            : RecordMark.Of(at, stored);
+        IsHead(stored) || RecordStub.Is(stored) ? RecordStub.MarkOf(stored) : RecordMark.Of(at, stored);
 
-    /// <summary>Puts a record together. False: a piece is gone.</summary>
-    public static bool TryJoin(RecordKey at, ReadOnlySpan<byte> head, IRecordReads pieces, out byte[] record)
+    /// <summary>Puts a record together. If a piece is a stub, so is the record. False: a piece is gone.</summary>
+    public static bool TryJoin(
+        RecordKey at,
+        ReadOnlySpan<byte> head,
+        IRecordReads pieces,
+        out ReadOnlyMemory<byte> record
+    )
     {
-        int valueAt = head.Length - HeadBytes;
-        record = GC.AllocateUninitializedArray<byte>(valueAt + ValueBytes(head));
-        head[..valueAt].CopyTo(record);
-        record[0] = RecordCodec.Layout;
-        for (int i = 0, from = valueAt; from < record.Length; i++, from += PieceBytes)
+        record = default;
+        int valueAt = head.Length - RecordStub.TailBytes;
+        byte[] whole = GC.AllocateUninitializedArray<byte>(valueAt + RecordStub.ValueBytes(head));
+        head[..valueAt].CopyTo(whole);
+        whole[0] = RecordCodec.Layout;
+        for (int i = 0, from = valueAt; from < whole.Length; i++, from += PieceBytes)
         {
-            int length = Math.Min(PieceBytes, record.Length - from);
-            if (!pieces.TryRead(KeyOf(at, i), out ReadOnlyMemory<byte> piece) || piece.Length != valueAt + length)
+            bool isThere = pieces.TryRead(KeyOf(at, i), out ReadOnlyMemory<byte> piece);
+            if (isThere && RecordStub.Is(piece.Span))
+            {
+                record = RecordCodec.WithLayout(head, RecordCodec.Stub);
+                return true;
+            }
+
+            if (!isThere || piece.Length != valueAt + Math.Min(PieceBytes, whole.Length - from))
             {
                 return false;
             }
 
-            piece.Span[valueAt..].CopyTo(record.AsSpan(from));
+            piece.Span[valueAt..].CopyTo(whole.AsSpan(from));
         }
 
+        record = whole;
         return true;
     }
-
-    private static int ValueBytes(ReadOnlySpan<byte> head) =>
-        BinaryPrimitives.ReadInt32LittleEndian(head[^HeadBytes..]);
 }

@@ -64,9 +64,5 @@ internal static class RecordReads
         }
     }
 
-    private static LoomException OfAnotherKey(RecordKey at) =>
-        new(
-            LoomErrorCode.Corruption,
-            $"the record of revision {at.Main}.{at.Sub} belongs to another key. Restart this member with an empty records directory: it is rebuilt from the log."
-        );
+    private static LoomException OfAnotherKey(RecordKey at) => RecordCodec.Malformed(at, "belongs to another key");
 }

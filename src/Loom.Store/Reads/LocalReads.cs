@@ -156,7 +156,15 @@ internal sealed class LocalReads(LoomStateMachine machine)
     }
 
     /// <inheritdoc cref="DecidingRecords.Read(Command, in ReadView)"/>
-    public void ReadDeciding(Command command)
+    public ValueTask<Command> ReadDecidingAsync(Command command, CancellationToken cancellationToken) =>
+        ColdReads.RunAsync(
+            (Reads: this, Command: command),
+            static call => call.Reads.ReadDeciding(call.Command),
+            cancellationToken
+        );
+
+    /// <inheritdoc cref="DecidingRecords.Read(Command, in ReadView)"/>
+    public Command ReadDeciding(Command command)
     {
         StateGeneration state = machine.Current;
         try
@@ -168,6 +176,8 @@ internal sealed class LocalReads(LoomStateMachine machine)
             // A newer write and a compaction have passed this view. Apply reads the newer record.
         }
         catch (LoomException error) when (IsReplaced(state, error)) { }
+
+        return command;
     }
 
     /// <exception cref="OperationCanceledException">Looked at before every record: this reads all of them.</exception>
@@ -268,10 +278,5 @@ internal sealed class LocalReads(LoomStateMachine machine)
         }
     }
 
-    private static LoomException Corruption(RecordGoneException exception) =>
-        new(
-            LoomErrorCode.Corruption,
-            $"{exception.Message} Nothing was changed. Restart this member: its records are rebuilt from the log.",
-            inner: exception
-        );
+    private static LoomException Corruption(RecordGoneException gone) => RecordCodec.Malformed(gone.At, "is gone");
 }

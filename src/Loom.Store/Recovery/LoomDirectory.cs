@@ -35,7 +35,10 @@ internal static class LoomDirectory
                 [
                     .. raft.Faults.Select(exception => exception.Message),
                     .. raft.Dispensable,
-                    .. checkpoints.Select(checkpoint => checkpoint.Damage).OfType<string>().Distinct(),
+                    .. checkpoints
+                        .Select(checkpoint => checkpoint.Damage ?? checkpoint.DamagedRecords)
+                        .OfType<string>()
+                        .Distinct(),
                 ],
                 WouldStart = obstacle is null,
                 Start = obstacle ?? start,
@@ -124,12 +127,9 @@ internal static class LoomDirectory
         string missing = $"no checkpoint can be used, and the log begins after entry {log.BaseIndex}";
         start =
             $"without a state: {missing}; it keeps its id and its log, votes, serves no read, and takes the state of another member that holds entry {log.BaseIndex} (what is left of its own is kept in records/given-up until then)";
-        string remedy = checkpoints.Exists(one => one.HasHints)
-            ? "try a start all the same, and keep the hints. With them it may serve all other records. Only if it fails, restore a backup"
-            : "restore a backup";
         return log.Configuration.Members.Count > 1
             ? null
-            : $"{missing}, and in a cluster of one there is no member to take a state from: {remedy}";
+            : $"{missing}, and in a cluster of one there is no member to take a state from: restore a backup";
     }
 
     /// <summary>L9: a state that the log does not lead to.</summary>

@@ -72,11 +72,29 @@ internal sealed partial class StoreReplica
             throw NodeErrors.ResponseTooLarge(bytes, most);
         }
 
-        if (node.Configuration.Members.Count == 1)
-        {
-            Reads.ReadDeciding(command);
-        }
+        return CommandWriter.ReadsValues(command)
+            ? ProposeIfReadableAsync(command, write, cancellationToken)
+            : AdmitAsync(command, write, cancellationToken);
+    }
 
+    /// <summary>An entry that needs a lost value would stop every member's applier. So it must not reach the log (S9).</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<ProposalResult> ProposeIfReadableAsync(
+        Command command,
+        ClientWrite? write,
+        CancellationToken cancellationToken
+    )
+    {
+        await Reads.ReadDecidingAsync(command, cancellationToken).ConfigureAwait(false);
+        return await AdmitAsync(command, write, cancellationToken).ConfigureAwait(false);
+    }
+
+    private ValueTask<ProposalResult> AdmitAsync(
+        Command command,
+        ClientWrite? write,
+        CancellationToken cancellationToken
+    )
+    {
         long cost = SpaceCost.Of(command);
         long reserve = command is TransactionCommand { Transaction: var own }
             ? Backlog.ReserveFor(own, maintenance.QuotaBytes)

@@ -161,7 +161,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 SizeInUseBytes = sizes.InUseBytes,
                 Placement = raft.Placement,
                 Warnings = Warnings(),
-                HasDamage = Machine.Records.Damage is not null,
+                Damage = state.Records.Damage,
             };
         }
     }
@@ -229,7 +229,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private IReadOnlyList<string> Warnings()
     {
         IReadOnlyList<string> own = Certificates?.Warnings ?? [];
-        own = Machine.Records.Damage is { } damage ? [damage, .. own] : own;
+        own = Machine.Records.Damage.Warning is { } damage ? [damage, .. own] : own;
         if (Machine.Current.Import is not null)
         {
             // Backups fail for the same reason.

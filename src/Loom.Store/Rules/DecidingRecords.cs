@@ -4,12 +4,28 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// The records on which the outcome of a command depends: compared values, and what a put keeps. If one is damaged,
-/// the entry can never be applied on this member. So a member that is alone reads them before it proposes.
+/// The records on which the outcome of a command depends: compared values, and what a put keeps. No member can apply
+/// the entry without them. So a member reads them before it proposes, and before it applies (S9).
 /// </summary>
 /// <remarks>Both branches count, and <see cref="RequestWork"/> has bounded them.</remarks>
 internal static class DecidingRecords
 {
+    /// <exception cref="LoomException">One is damaged.</exception>
+    public static void Read(ReadOnlyMemory<byte> payload, in ReadView state)
+    {
+        try
+        {
+            if (CommandWriter.ReadsValues(payload.Span))
+            {
+                Read(CommandReader.Decode(payload), state);
+            }
+        }
+        catch (CommandFormatException)
+        {
+            // Apply deals with it.
+        }
+    }
+
     /// <exception cref="LoomException">One is damaged.</exception>
     public static void Read(Command command, in ReadView state)
     {

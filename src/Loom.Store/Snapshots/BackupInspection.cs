@@ -12,6 +12,8 @@ namespace Loom.Store.Snapshots;
 internal sealed class BackupInspection : IStateSink
 {
     private ContentSums newest;
+    private long lostValues;
+    private bool isStub;
 
     private BackupInspection() { }
 
@@ -43,7 +45,7 @@ internal sealed class BackupInspection : IStateSink
         return new InspectedBackup(Report(path, reader), reader.Description, reader.Header, reader.Digest, newest);
     }
 
-    private static LoomBackupReport Report(string path, BackupReader reader) =>
+    private LoomBackupReport Report(string path, BackupReader reader) =>
         new()
         {
             Path = path,
@@ -54,6 +56,7 @@ internal sealed class BackupInspection : IStateSink
             Epoch = reader.Header.State.Epoch,
             Keys = reader.Header.LiveKeys,
             Records = reader.Header.Content.Records,
+            LostValues = lostValues,
             Index = reader.Description.At.Index,
             Term = reader.Description.At.Term,
             ClusterId = reader.Description.ClusterId,
@@ -61,13 +64,14 @@ internal sealed class BackupInspection : IStateSink
             Configuration = reader.Description.Configuration.Configuration,
         };
 
-    void IStateSink.Take(in StateRecord record) { }
+    void IStateSink.Take(in StateRecord record) => isStub = RecordStub.Is(record.Bytes.Span);
 
     void IStateSink.EndKey(ReadOnlySpan<byte> key, ReadOnlySpan<KeyVersion> versions)
     {
         if (!versions[^1].IsDeleted)
         {
             newest = newest.With(versions[^1].Mark);
+            lostValues += isStub ? 1 : 0;
         }
     }
 }

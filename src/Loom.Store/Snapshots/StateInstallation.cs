@@ -42,6 +42,9 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
 
     public StatePosition At { get; }
 
+    /// <summary>The records of the state that it will replace. They may hold a value that the snapshot has lost (S9).</summary>
+    public IRecordReads Replaced { get; init; } = NoRecords.Instance;
+
     public void Write(StateChunk chunk)
     {
         if (completed is not null || failed || disposed)
@@ -118,10 +121,33 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
 
     void IStateSink.Take(in StateRecord record)
     {
-        records.Records.Append(record.At, record.Bytes.Span);
+        ReadOnlyMemory<byte> best = RecordStub.Is(record.Bytes.Span) ? OwnCopy(record) ?? record.Bytes : record.Bytes;
+        records.Records.Append(record.At, best.Span);
 
         // The newest comes last, and a tombstone has none.
         lease = RecordCodec.ReadHeader(record.At, record.Bytes.Span).Lease;
+    }
+
+    private ReadOnlyMemory<byte>? OwnCopy(in StateRecord stub)
+    {
+#if LOOM_MUTATIONS
+        if (Raft.Diagnostics.Mutations.On("S9-stub-replaces-good-copy"))
+        {
+            return null;
+        }
+#endif
+        try
+        {
+            return
+                Replaced.TryRead(stub.At, out ReadOnlyMemory<byte> own)
+                && RecordStub.Fits(stub.Bytes.Span, stub.At, own.Span)
+                ? own
+                : (ReadOnlyMemory<byte>?)null;
+        }
+        catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption)
+        {
+            return null;
+        }
     }
 
     void IStateSink.EndKey(ReadOnlySpan<byte> key, ReadOnlySpan<KeyVersion> versions)

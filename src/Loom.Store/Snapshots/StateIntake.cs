@@ -102,7 +102,9 @@ internal sealed class StateIntake(StateHeader header, IStateSink sink)
     {
         try
         {
-            ReadOnlyMemory<byte> key = RecordCodec.Read(record.At, record.Bytes).Key;
+            ReadOnlyMemory<byte> key = RecordStub.Is(record.Bytes.Span)
+                ? record.Bytes[RecordCodec.HeaderBytes..^RecordStub.TailBytes]
+                : RecordCodec.Read(record.At, record.Bytes).Key;
             return key.IsEmpty
                 ? throw StateChunkCodec.Damaged($"record {record.At.Main}.{record.At.Sub} has an empty key")
                 : key;
@@ -130,7 +132,7 @@ internal sealed class StateIntake(StateHeader header, IStateSink sink)
             pair.IsTombstone,
             pair.Create,
             pair.Version,
-            RecordMark.Of(record.At, record.Bytes.Span)
+            RecordPieces.MarkOf(record.At, record.Bytes.Span)
         );
         sums = sums.With(version.Mark);
         versions.Add(version);

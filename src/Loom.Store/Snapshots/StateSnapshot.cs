@@ -127,11 +127,7 @@ internal sealed class StateSnapshot(
         }
     }
 
-    private static LoomException Missing(RecordKey at) =>
-        new(
-            LoomErrorCode.Corruption,
-            $"The record of revision {at.Main}.{at.Sub} is gone. Nothing was changed. Take the state from another member, and restart this one."
-        );
+    private static LoomException Missing(RecordKey at) => RecordCodec.Malformed(at, "is gone");
 
     private readonly struct Collector(List<RecordKey> found, int limit) : IVersionVisitor
     {

@@ -1,4 +1,6 @@
 using Loom.Raft;
+using Loom.Store.Model;
+using Loom.Store.Mvcc;
 using Loom.Store.State;
 
 namespace Loom.Store.Storage;
@@ -84,25 +86,32 @@ internal sealed class CheckpointInspector(string path, ulong cluster, MemberId m
 
     private CheckpointReport ScanRecords(CheckpointReport report, CheckpointFile file, StateHeader header)
     {
-        string directory = RecordGenerations.PathOf(path, file.Generation);
-        RecordLogScan scan = new(
-            Path.Combine(directory, FasterRecordStore.FileName),
-            file.PageBytes,
-            file.SegmentBytes
+        IndexRebuild? rebuilt = null;
+        RecordLoad load = new(RecordGenerations.PathOf(path, file.Generation), file, report.File, () =>
+            rebuilt = new(header)
         );
-        try
+        List<RecordKey> stubs = [];
+        List<RecordKey> damaged = [.. load.FindDamaged(load.Extent.Begin, stubs), .. stubs];
+        IKeyIndex index = rebuilt!.Index;
+        List<LostRecord> needed = [];
+        foreach ((RecordKey stored, byte[] stub) in load.Describe(damaged))
         {
-            scan.Run(LogExtent.Of(report.File, file), new IndexRebuild(header));
-            return report;
-        }
-        catch (LoomException e) when (new HintFiles(directory, file.SegmentBytes).List().Count > 0)
-        {
-            return report with
+            RecordKey at = RecordPieces.OwnerOf(stored);
+            byte[] key = RecordCodec.Key(stub).ToArray();
+            if (index.Contains(key, at))
             {
-                HasHints = true,
-                Damage =
-                    $"{e.Message} A start may not notice this, because it skips files that have hints. If there are other members, delete hints.* in {directory} first.",
-            };
+                needed.Add(
+                    new(key, at.Main, !index.TryFind(key, header.State.Revision, out RecordKey newest) || newest != at)
+                );
+            }
         }
+
+        return needed.Count == 0
+            ? report
+            : report with
+            {
+                DamagedRecords =
+                    $"These values are damaged: {DamageReport.Names(needed)}. The first damage is in {load.Scan.Describe(load.Addresses.Find(damaged[0]))}. Start the member: it takes them from the others.",
+            };
     }
 }

@@ -36,11 +36,14 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
     public bool TryReadCached(long address, ref FoundRecord found) =>
         BeforeRead is null && Read(address, ref found, mayWait: false);
 
+    /// <summary>Before a wait: an asynchronous read begins again on a thread that may wait.</summary>
+    public void LeaveIfAsynchronous() => ColdReads.ThrowIfAsynchronous(PostWaiter);
+
     /// <summary>Begins a read that may wait for the disk. The caller has at most 64 of them under way.</summary>
     /// <exception cref="ObjectDisposedException">The store is closed.</exception>
     public Task<FoundRecord> Begin(long address)
     {
-        ColdReads.ThrowIfAsynchronous(PostWaiter);
+        LeaveIfAsynchronous();
         TaskCompletionSource<FoundRecord> done = new();
         threads.Post(() =>
         {
@@ -49,6 +52,11 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
             {
                 BeforeRead?.Invoke();
                 Read(address, ref found, mayWait: true);
+            }
+            catch (IOException e) when (OpenProblem.Of(e) is null)
+            {
+                // The disk says that these bytes are gone. That is damage like any other.
+                found = new(null);
             }
             catch (IOException e)
             {

@@ -1,6 +1,8 @@
 using FASTER.core;
 using Loom.Raft.Platform;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
+using Loom.Store.Repair;
 
 namespace Loom.Store.Storage;
 
@@ -10,10 +12,10 @@ namespace Loom.Store.Storage;
 /// 0005.
 /// </summary>
 /// <remarks>
-/// The bytes of a record are in <see cref="RecordLogScan"/>. What survives the process is the newest checkpoint
+/// The bytes of a record are in <see cref="LoggedRecord"/>. What survives the process is the newest checkpoint
 /// (<see cref="RecordCheckpoints"/>): the rest is replayed from the replicated log.
 /// </remarks>
-internal sealed class FasterRecordStore : IRecordStore
+internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 {
     /// <summary>
     /// Largest record that FASTER gets, because it must fit into a page. A larger one is stored in pieces.
@@ -35,11 +37,15 @@ internal sealed class FasterRecordStore : IRecordStore
     private readonly DiskReads disk;
     private readonly VerifiedReads reads;
     private readonly RecordWriter writer;
+    private readonly HintFiles hints;
+    private readonly RecordRepair repair;
+    private readonly RepairThreads repairs;
     private readonly RecordScrub scrub;
     private readonly RecordCheckpoints? checkpoints;
     private readonly RecordReclaim? reclaim;
     private volatile bool closed;
     private volatile bool writing;
+    private volatile bool hasRewritten;
 
     private FasterRecordStore(
         string directory,
@@ -51,38 +57,53 @@ internal sealed class FasterRecordStore : IRecordStore
     {
         this.options = options;
         errors = new(onError);
-        HintFiles hints = new(directory, (int)options.SegmentBytes);
-        hints.KeepWithin(from?.Extent.Begin ?? 0, from?.Extent.End ?? 0);
+        hints = new(directory, (int)options.SegmentBytes);
+        hints.CutFrom(from is { Load.HasWrongHints: false } ? from.Load.Extent.End : 0);
         device = new(Path.Combine(directory, FileName), options, errors);
         FasterCommits commits = new();
         store = new(Settings(commits));
         memory = new(store.Log, device.PageBytes);
-        addresses = from?.Addresses ?? new() { Begin = store.Log.BeginAddress };
+        addresses = from?.Load.Addresses ?? new(device.PageBytes) { Begin = store.Log.BeginAddress };
         if (from is not null)
         {
             Recover(commits, from);
         }
 
         device.Reserve.BeginAt(store.Log.TailAddress);
-        scrub = new(device, hints, () => checkpoints?.Durable ?? default, addresses, options, errors);
+        repair = new(this, options.Sources, options.Log);
+        repairs = new(repair, errors);
+        scrub = new(device, hints, () => checkpoints?.Durable.End ?? 0, addresses, repairs, options, errors);
         disk = new(device.Files, device.PageBytes, device.SegmentBytes, errors);
-        reads = new(addresses, memory, disk, errors, scrub.Damaged);
+        reads = new(addresses, memory, disk, errors, Repair);
         writer = new(NewSession(), addresses, reads, errors);
         if (target is not null)
         {
             checkpoints = new(store, device, commits, errors, NewSession(), target, options.FenceMilliseconds)
             {
-                Durable = from?.Extent ?? default,
+                Durable = from?.Load.Extent ?? default,
                 Ended = scrub.Consider,
             };
-            reclaim = new(store, device, addresses, scrub, checkpoints, errors, writer.AppendStored, (bytes, largest) =>
-                TryReserve(bytes, largest, out _)
+            reclaim = new(
+                store,
+                device,
+                addresses,
+                repairs,
+                checkpoints,
+                options,
+                errors,
+                writer.AppendStored,
+                (bytes, largest) => TryReserve(bytes, largest, out _)
             );
             scrub.Consider();
         }
+
+        foreach (RecordKey at in from?.Damaged.TakeWhile(_ => !repair.IsFull) ?? [])
+        {
+            Note(at);
+        }
     }
 
-    public string? Damage => scrub.Damage;
+    public DamageReport Damage => repair.Report;
 
     /// <inheritdoc/>
     /// <remarks>Files that the checkpoint before still needs count until they are deleted.</remarks>
@@ -95,7 +116,7 @@ internal sealed class FasterRecordStore : IRecordStore
         get
         {
             errors.ThrowIfAny();
-            return reclaim is { WantsCheckpoint: true };
+            return hasRewritten || reclaim is { WantsCheckpoint: true };
         }
     }
 
@@ -145,10 +166,10 @@ internal sealed class FasterRecordStore : IRecordStore
     }
 
     /// <summary>
-    /// Opens the store as it was at a checkpoint. Each record is shown to a rebuild before FASTER sees any.
+    /// Opens the store as it was at a checkpoint. Damaged records are repaired while it runs.
     /// </summary>
-    /// <exception cref="CheckpointDamagedException">The record files are not what the checkpoint was taken
-    /// of.</exception>
+    /// <exception cref="LoomException">Corruption: the record files are not what the checkpoint was taken of. Or a record
+    /// from <paramref name="intactFrom"/> on is damaged: the log can bring these again.</exception>
     public static FasterRecordStore Recover(
         string directory,
         RecordStoreOptions options,
@@ -156,11 +177,21 @@ internal sealed class FasterRecordStore : IRecordStore
         CheckpointTarget target,
         CheckpointFile from,
         string fromPath,
-        Func<IRecordRebuild> rebuild
+        Func<IRecordRebuild> rebuild,
+        long intactFrom
     )
     {
-        LogExtent extent = LogExtent.Of(fromPath, from);
-        Recovered found = new(from.Log, extent, new RecordLoad(directory, from, extent).Run(rebuild));
+        RecordLoad load = new(directory, from, fromPath, rebuild);
+
+        // Older files are left to the scrub: to read them would take as long as the state is large.
+        List<RecordKey> stubs = [];
+        List<RecordKey> damaged = load.FindDamaged(load.Extent.Hot, stubs);
+        if (damaged.Select(load.Addresses.Find).FirstOrDefault(address => address >= intactFrom) is > 0 and long place)
+        {
+            throw new LoomException(LoomErrorCode.Corruption, $"A record is damaged in {load.Scan.Describe(place)}.");
+        }
+
+        Recovered found = new(from.Log, load, [.. damaged, .. stubs]);
         RecordStoreOptions same = options with { PageBytes = from.PageBytes, SegmentBytes = from.SegmentBytes };
         return new(directory, same, onError, target, found);
     }
@@ -187,8 +218,12 @@ internal sealed class FasterRecordStore : IRecordStore
     {
         try
         {
-            // FASTER reads only what it keeps in memory.
-            Recover(commits, from.Log, from.Extent.Hot, from.Extent.End);
+            (LogExtent extent, RecordLogScan scan) = (from.Load.Extent, from.Load.Scan);
+            Recover(commits, from.Log, extent.Hot, extent.End);
+            for (long at = Math.Max(extent.Hot, store.Log.HeadAddress); at < extent.End; at = scan.EndOfPage(at))
+            {
+                scan.Read(at, memory.Between(at, Math.Min(extent.End, scan.EndOfPage(at))));
+            }
         }
         catch
         {
@@ -205,17 +240,8 @@ internal sealed class FasterRecordStore : IRecordStore
             return;
         }
 
-        (device.Visible, device.OnPageRead) = ((begin, end), memory.Locate);
-        try
-        {
-            store.Recover(Guid.Empty, commits.Offer(log, begin));
-        }
-        catch (FasterException) when (errors.Any)
-        {
-            // What the device met says more than what FASTER made of it: whether it is damage is decided by that.
-            errors.ThrowIfAny();
-        }
-
+        device.OnPageRead = memory.Locate;
+        store.Recover(Guid.Empty, commits.Offer(log, begin));
         errors.ThrowIfAny();
         if (store.Log.TailAddress != end || store.Log.BeginAddress != begin)
         {
@@ -250,7 +276,9 @@ internal sealed class FasterRecordStore : IRecordStore
     public bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed)
     {
         errors.ThrowIfAny();
-        return checkpoints?.Begin(writer.Session, addresses.Begin, state, completed) ?? false;
+        bool hasBegun = checkpoints?.Begin(writer.Session, addresses.Begin, state, completed) ?? false;
+        hasRewritten &= !hasBegun;
+        return hasBegun;
     }
 
     /// <summary>For tests: does something inside of FASTER, so that no checkpoint can begin meanwhile.</summary>
@@ -265,7 +293,67 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <summary>Waits until no checkpoint is under way. False: it takes longer.</summary>
     public bool AwaitCheckpoint(long untilTicks) => checkpoints is null || checkpoints.Await(untilTicks);
 
-    public void Reclaim(IRecordOwner owner) => reclaim?.Consider(owner);
+    public void Maintain(IRecordOwner owner)
+    {
+        repair.Owner = owner;
+        reclaim?.Consider(owner);
+    }
+
+    bool IStoredRecords.TryReadIntact(RecordKey at, out ReadOnlyMemory<byte> stored)
+    {
+        bool isIntact = reads.TryReadIntact(at, out stored);
+        if (!isIntact && addresses.Find(at) != 0 && !repair.IsFull)
+        {
+            Note(at);
+        }
+
+        return isIntact;
+    }
+
+    Dictionary<RecordKey, byte[]> IStoredRecords.Describe(IReadOnlyList<RecordKey> records)
+    {
+        try
+        {
+            return hints.Describe(records, addresses);
+        }
+        catch (Exception e) when (OpenProblem.Of(e) is not null)
+        {
+            // The next round of the repair asks again.
+            return [];
+        }
+    }
+
+    bool IStoredRecords.TryRewrite(RecordKey at, ReadOnlySpan<byte> stored)
+    {
+        errors.ThrowIfEnded();
+        if (addresses.Find(at) == 0)
+        {
+            return true;
+        }
+
+        if (!TryReserve(stored.Length + RecordOverheadBytes, stored.Length + RecordOverheadBytes, out _))
+        {
+            return false;
+        }
+
+        writer.AppendStored(at, stored);
+        hasRewritten = checkpoints is not null;
+        return true;
+    }
+
+    void IStoredRecords.Forget(RecordKey at) => addresses.Forget(at);
+
+    private void Note(RecordKey at)
+    {
+        scrub.Hasten();
+        repairs.Note(at, device.Files.Describe(addresses.Find(at)));
+    }
+
+    private ReadOnlyMemory<byte> Repair(RecordKey at)
+    {
+        scrub.Hasten();
+        return repairs.Read(at, device.Files.Describe(addresses.Find(at)));
+    }
 
     public void Remove(RecordKey key)
     {
@@ -295,7 +383,8 @@ internal sealed class FasterRecordStore : IRecordStore
         // What writes ends in any case: a page that is being written belongs to the store, and the directory to the
         // next who opens it.
         writing =
-            !(reclaim?.Close(until) ?? true)
+            !repairs.Close(until)
+            | !(reclaim?.Close(until) ?? true)
             | !(checkpoints?.Close(until) ?? true)
             | !scrub.Close(until)
             | !device.StopWriting(until);
@@ -317,5 +406,5 @@ internal sealed class FasterRecordStore : IRecordStore
     }
 
     /// <summary>What a start has found of a checkpoint.</summary>
-    private sealed record Recovered(byte[] Log, LogExtent Extent, RecordAddresses Addresses);
+    private sealed record Recovered(byte[] Log, RecordLoad Load, List<RecordKey> Damaged);
 }

@@ -8,11 +8,14 @@ namespace Loom.Store.Storage;
 /// <summary>What a start needs of a record, and where the record stands. The key is valid during the call only.</summary>
 internal delegate void RecordVisitor(long address, RecordKey at, in RecordHeader header, RecordMark mark);
 
+/// <summary>An intact block of hints: all records between two addresses.</summary>
+internal readonly record struct HintBlock(long From, long Until, ReadOnlyMemory<byte> Records);
+
 /// <summary>
-/// The bytes of a hint file: all of one record file but the values. Little-endian; a number has seven bits in each
+/// The bytes of a hint file: small blocks, so that damage takes few hints. Little-endian; a number has seven bits in each
 /// byte, and a signed one has its sign in the lowest bit.
 /// <code>
-/// 0 "LMHT" | 4 u32 version = 1 | 8 u32 CRC-32C of all other bytes | 12 i64 first address | 20 i64 address of the end
+/// 0 "LMHB" | 4 i32 bytes of the block | 8 u32 CRC-32C of all other bytes | 12 i64 first address | 20 i64 address of the end
 /// 28 for each record:
 ///    (address - that before) / 8 | signed main - that before | signed sub | u8 flags: 1 tombstone, 2 lease
 ///    bytes that the key shares with that before | bytes that follow | they
@@ -22,7 +25,7 @@ internal delegate void RecordVisitor(long address, RecordKey at, in RecordHeader
 internal sealed class HintCodec
 {
     private const int HeaderBytes = 28;
-    private const int Version = 1;
+    private const int FullBlockBytes = 2048;
     private const byte Tombstone = 1;
     private const byte HasLease = 2;
 
@@ -30,27 +33,55 @@ internal sealed class HintCodec
     private const int MostBesideKey = 97;
 
     private readonly ArrayBufferWriter<byte> bytes = new();
+    private readonly ArrayBufferWriter<byte> blocks = new();
     private byte[] key = new byte[256];
     private int keyLength;
+    private long first;
     private long address;
     private long main;
 
-    /// <summary>Begins a file for the records of an extent.</summary>
-    public void Begin(long from, long until)
+    /// <summary>The blocks that have ended.</summary>
+    public ReadOnlySpan<byte> Blocks => blocks.WrittenSpan;
+
+    private static ReadOnlySpan<byte> Magic => "LMHB"u8;
+
+    /// <summary>Begins the hints of the records from an address on.</summary>
+    public void Begin(long from)
     {
         bytes.ResetWrittenCount();
-        Span<byte> head = bytes.GetSpan(HeaderBytes);
-        "LMHT"u8.CopyTo(head);
-        BinaryPrimitives.WriteInt32LittleEndian(head[4..], Version);
-        BinaryPrimitives.WriteInt64LittleEndian(head[12..], from);
-        BinaryPrimitives.WriteInt64LittleEndian(head[20..], until);
-        bytes.Advance(HeaderBytes);
-        (address, main, keyLength) = (from, 0, 0);
+        (first, address, main, keyLength) = (from, from, 0, 0);
     }
+
+    /// <summary>There is no further record below this address.</summary>
+    public void End(long until)
+    {
+        if (until == first)
+        {
+            return;
+        }
+
+        Span<byte> block = blocks.GetSpan(HeaderBytes + bytes.WrittenCount)[..(HeaderBytes + bytes.WrittenCount)];
+        Magic.CopyTo(block);
+        BinaryPrimitives.WriteInt32LittleEndian(block[4..], block.Length);
+        BinaryPrimitives.WriteInt64LittleEndian(block[12..], first);
+        BinaryPrimitives.WriteInt64LittleEndian(block[20..], until);
+        bytes.WrittenSpan.CopyTo(block[HeaderBytes..]);
+        BinaryPrimitives.WriteUInt32LittleEndian(block[8..], Crc32C.OfHeader(block));
+        blocks.Advance(block.Length);
+    }
+
+    public void Add(long place, RecordKey at, ReadOnlyMemory<byte> stored) =>
+        Add(place, at, RecordCodec.ReadHeader(at, stored.Span), RecordPieces.MarkOf(at, stored.Span));
 
     /// <summary>In the order of their addresses.</summary>
     public void Add(long place, RecordKey at, in RecordHeader header, RecordMark mark)
     {
+        if (bytes.WrittenCount >= FullBlockBytes)
+        {
+            End(place);
+            Begin(place);
+        }
+
         int shared = header.Key.CommonPrefixLength(key.AsSpan(0, keyLength));
         ReadOnlySpan<byte> own = header.Key[shared..];
         Span<byte> room = bytes.GetSpan(MostBesideKey + own.Length);
@@ -77,28 +108,45 @@ internal sealed class HintCodec
         SetKey(shared, own);
     }
 
-    /// <summary>The file; valid until the next one begins.</summary>
-    public ReadOnlySpan<byte> Complete()
+    /// <summary>The intact blocks of a file.</summary>
+    public static IEnumerable<HintBlock> Split(ReadOnlyMemory<byte> file)
     {
-        Span<byte> file = System.Runtime.InteropServices.MemoryMarshal.AsMemory(bytes.WrittenMemory).Span;
-        BinaryPrimitives.WriteUInt32LittleEndian(file[8..], Crc32C.OfHeader(file));
-        return file;
+        while (file.Span.IndexOf(Magic) is >= 0 and int at)
+        {
+            file = file[at..];
+            if (BlockAt(file) is { } block)
+            {
+                yield return block;
+                file = file[(HeaderBytes + block.Records.Length)..];
+            }
+            else
+            {
+                file = file[1..];
+            }
+        }
     }
 
-    /// <summary>Whether a file is whole, and holds the records from an address to the end of their file.</summary>
-    public static bool Covers(ReadOnlySpan<byte> file, long from, long until) =>
-        file.Length >= HeaderBytes
-        && file.StartsWith("LMHT"u8)
-        && BinaryPrimitives.ReadInt32LittleEndian(file[4..]) == Version
-        && BinaryPrimitives.ReadUInt32LittleEndian(file[8..]) == Crc32C.OfHeader(file)
-        && BinaryPrimitives.ReadInt64LittleEndian(file[12..]) <= from
-        && BinaryPrimitives.ReadInt64LittleEndian(file[20..]) == until;
-
-    /// <summary>Shows the records from an address on, of a file that <see cref="Covers"/> them.</summary>
-    public void Read(ReadOnlySpan<byte> file, long from, RecordVisitor visit)
+    private static HintBlock? BlockAt(ReadOnlyMemory<byte> rest)
     {
-        (address, main, keyLength) = (BinaryPrimitives.ReadInt64LittleEndian(file[12..]), 0, 0);
-        for (ReadOnlySpan<byte> rest = file[HeaderBytes..]; !rest.IsEmpty; )
+        ReadOnlySpan<byte> span = rest.Span;
+        int length = span.Length < HeaderBytes ? 0 : BinaryPrimitives.ReadInt32LittleEndian(span[4..]);
+        return
+            length >= HeaderBytes
+            && length <= span.Length
+            && BinaryPrimitives.ReadUInt32LittleEndian(span[8..]) == Crc32C.OfHeader(span[..length])
+            ? new(
+                BinaryPrimitives.ReadInt64LittleEndian(span[12..]),
+                BinaryPrimitives.ReadInt64LittleEndian(span[20..]),
+                rest[HeaderBytes..length]
+            )
+            : null;
+    }
+
+    /// <summary>Shows the records of a block that stand between two addresses.</summary>
+    public void Read(HintBlock block, long from, long until, RecordVisitor visit)
+    {
+        (address, main, keyLength) = (block.From, 0, 0);
+        for (ReadOnlySpan<byte> rest = block.Records.Span; !rest.IsEmpty; )
         {
             address += (long)Take(ref rest) * 8;
             main += TakeSigned(ref rest);
@@ -111,7 +159,7 @@ internal sealed class HintCodec
             long lease = (flags & HasLease) != 0 ? (long)TakeWord(ref rest) : 0;
             int length = (int)Take(ref rest);
             RecordMark mark = new(TakeWord(ref rest), length, lease != 0);
-            if (address >= from)
+            if (address >= from && address < until)
             {
                 RecordHeader header = new(key.AsSpan(0, keyLength), (flags & Tombstone) != 0, create, version, lease);
                 visit(address, at, header, mark);

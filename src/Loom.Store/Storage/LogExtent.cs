@@ -5,9 +5,8 @@ namespace Loom.Store.Storage;
 /// <summary>Addresses of FASTER's log at a checkpoint.</summary>
 /// <param name="Begin">The first byte in use.</param>
 /// <param name="End">The byte after the last one.</param>
-/// <param name="Fuzzy">From here on there may be records of the next version, which a recovery takes back.</param>
 /// <param name="Hot">From here on the records were in memory: the start of a page, or the begin.</param>
-internal readonly record struct LogExtent(long Begin, long End, long Fuzzy, long Hot)
+internal readonly record struct LogExtent(long Begin, long End, long Hot)
 {
     /// <exception cref="CheckpointDamagedException">That cannot be.</exception>
     public static LogExtent Of(string path, CheckpointFile checkpoint)
@@ -17,8 +16,8 @@ internal readonly record struct LogExtent(long Begin, long End, long Fuzzy, long
             HybridLogRecoveryInfo info = FasterCommits.Parse(checkpoint.Log);
             (long begin, long end) = (info.beginAddress, info.finalLogicalAddress);
             long hot = Math.Min(info.headAddress, end - 1) / checkpoint.PageBytes * checkpoint.PageBytes;
-            LogExtent extent = new(begin, end, info.startLogicalAddress, Math.Max(begin, hot));
-            return begin < 0 || end < begin || extent.Fuzzy > end || begin % 8 != 0 || end % 8 != 0
+            LogExtent extent = new(begin, end, Math.Max(begin, hot));
+            return begin < 0 || end < begin || info.startLogicalAddress > end || begin % 8 != 0 || end % 8 != 0
                 ? throw new FormatException($"{extent}")
                 : extent;
         }

@@ -3,8 +3,19 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;
 
-/// <summary>A record as it stands on FASTER's log (the bytes: <see cref="RecordLogScan"/>).</summary>
-internal readonly ref struct LoggedRecord(ReadOnlySpan<byte> bytes, int size)
+/// <summary>
+/// A record as it stands on FASTER's log. It takes a multiple of 8 bytes. Records do not cross pages: the rest of a
+/// page is zero.
+/// <code>
+/// offset 0  FASTER's word, which nothing reads again
+///        8  main i64
+///        16 sub i32, zero i32
+///        24 length i32 of what follows
+///        28 crc32c u32 of the record, seeded with main and sub
+///        32 record, filled up with zeros
+/// </code>
+/// </summary>
+internal static class LoggedRecord
 {
     /// <summary>Where the length stands: that of the checksum and the record.</summary>
     public const int SizeOffset = 24;
@@ -12,44 +23,28 @@ internal readonly ref struct LoggedRecord(ReadOnlySpan<byte> bytes, int size)
     public const int ChecksumBytes = sizeof(uint);
 
     /// <summary>Where the record itself begins.</summary>
-    public const int RecordOffset = HeaderBytes + ChecksumBytes;
+    public const int RecordOffset = 32;
 
-    private const int HeaderBytes = 28;
-    private const ulong Valid = 1UL << 56;
+    public const int Alignment = 8;
 
-    private readonly ReadOnlySpan<byte> bytes = bytes;
-
-    /// <summary>FASTER has not taken it back.</summary>
-    public bool IsValid => (BinaryPrimitives.ReadUInt64LittleEndian(bytes) & Valid) != 0;
-
-    public RecordKey Key =>
-        new(BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]), BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]));
-
-    public ReadOnlySpan<byte> Record => bytes[(HeaderBytes + ChecksumBytes)..(HeaderBytes + size)];
-
-    public bool IsIntact =>
-        RecordChecksum.Of(Key, Record) == BinaryPrimitives.ReadUInt32LittleEndian(bytes[HeaderBytes..]);
-
-    /// <summary>Bytes that it takes.</summary>
-    public int Length => (HeaderBytes + size + 7) & ~7;
-
-    /// <summary>The record at the front of what is left of a page. False: the rest of the page is empty.</summary>
-    /// <exception cref="InvalidDataException">There is none.</exception>
-    public static bool TryRead(ReadOnlySpan<byte> rest, out LoggedRecord record)
+    /// <summary>Bytes of the record at the front of what is left of a page, by its header. 0: that is no header.</summary>
+    public static int RecordBytes(ReadOnlySpan<byte> rest)
     {
-        record = default;
-        if (rest.Length < 8 || BinaryPrimitives.ReadUInt64LittleEndian(rest) == 0)
-        {
-            return false;
-        }
-
-        int size = rest.Length < HeaderBytes + ChecksumBytes ? -1 : BinaryPrimitives.ReadInt32LittleEndian(rest[24..]);
-        if (size < ChecksumBytes || size > rest.Length - HeaderBytes)
-        {
-            throw new InvalidDataException($"there is no record header ({size} bytes)");
-        }
-
-        record = new(rest, size);
-        return true;
+        int size = rest.Length < RecordOffset ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest[SizeOffset..]);
+        int most = Math.Min(FasterRecordStore.MaxRecordBytes, rest.Length - RecordOffset);
+        return size > ChecksumBytes && size - ChecksumBytes <= most ? size - ChecksumBytes : 0;
     }
+
+    /// <summary>Bytes that a record takes on the log.</summary>
+    public static int Length(int recordBytes) => (RecordOffset + recordBytes + Alignment - 1) & -Alignment;
+
+    public static RecordKey KeyOf(ReadOnlySpan<byte> rest) =>
+        new(BinaryPrimitives.ReadInt64LittleEndian(rest[8..]), BinaryPrimitives.ReadInt32LittleEndian(rest[16..]));
+
+    /// <summary>Whether an intact record stands at the front. The zero is looked at first: a search tries many places.</summary>
+    public static bool IsIntact(ReadOnlySpan<byte> rest) =>
+        RecordBytes(rest) is > 0 and int bytes
+        && BinaryPrimitives.ReadInt32LittleEndian(rest[20..]) == 0
+        && RecordChecksum.Of(KeyOf(rest), rest.Slice(RecordOffset, bytes))
+            == BinaryPrimitives.ReadUInt32LittleEndian(rest[(RecordOffset - ChecksumBytes)..]);
 }

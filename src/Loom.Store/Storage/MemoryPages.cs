@@ -48,6 +48,9 @@ internal sealed unsafe class MemoryPages(LogAccessor<StoredKey, SpanByte> log, i
         return isStillThere;
     }
 
+    /// <summary>At a start, before any reader: the memory of the addresses from one to another within a page.</summary>
+    public Span<byte> Between(long from, long until) => new(PointerTo(from), (int)(until - from));
+
     private byte* PointerTo(long address) =>
         (byte*)starts[(address >> pageBits) & (starts.Length - 1)] + (address & (pageBytes - 1));
 }

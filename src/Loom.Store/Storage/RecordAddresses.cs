@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;
@@ -17,15 +18,24 @@ internal sealed class RecordAddresses
     private const int Group = 4;
     private const int SubBits = 16;
 
+    // The address of a record that was forgotten.
+    private const long Nowhere = 1;
+
     private readonly Slot[][] parts = new Slot[Parts][];
 
     // Of each place in a group apart: a search stays at one place, and must meet a slot that was never used.
     private readonly int[] used = new int[Parts * Group];
-    private long begin = 1;
 
+    // The few ids that hold high bits of a sub revision, with the last address of each: only they lead back to the key.
+    private readonly ConcurrentDictionary<long, (int HighSub, long Address)> folded = new(1, 0);
+    private readonly PageCounts pages;
+    private long begin = Nowhere + 1;
+
+    /// <param name="pageBytes">Of the log.</param>
     /// <param name="expected">So many records fill it to two thirds. More cost time only.</param>
-    public RecordAddresses(long expected = 0)
+    public RecordAddresses(int pageBytes, long expected = 0)
     {
+        pages = new(pageBytes);
         for (int part = 0; part < Parts; part++)
         {
             parts[part] = new Slot[((expected * 3 / (2 * Parts * Group)) + 1) * Group];
@@ -36,7 +46,61 @@ internal sealed class RecordAddresses
     public long Begin
     {
         get => Volatile.Read(ref begin);
-        set => Volatile.Write(ref begin, value);
+        set
+        {
+            Volatile.Write(ref begin, value);
+            pages.DropBelow(value);
+            foreach (long id in folded.Where(one => one.Value.Address < value).Select(one => one.Key))
+            {
+                folded.TryRemove(id, out _);
+            }
+        }
+    }
+
+    /// <summary>How many records stand in the page of an address.</summary>
+    public int CountInPage(long address) => pages.Of(address);
+
+    /// <summary>The records at some addresses. It walks the whole table.</summary>
+    public List<RecordKey> FindAll(Predicate<long> isWanted)
+    {
+        List<RecordKey> found = [];
+        for (int part = 0; part < Parts; part++)
+        {
+            foreach (Slot slot in Volatile.Read(ref parts[part]))
+            {
+                // The writer may be changing the slot, so its key is looked up again.
+                if (
+                    AddressIn(slot.Word) is var address
+                    && address >= Begin
+                    && isWanted(address)
+                    && Find(KeyIn(slot)) == address
+                )
+                {
+                    found.Add(KeyIn(slot));
+                }
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>For a scan: gathers the records that are stored as stubs.</summary>
+    public StoredVisitor StubsTo(List<RecordKey> stubs) =>
+        (address, at, stored) =>
+        {
+            if (RecordStub.Is(stored.Span) && Find(at) == address)
+            {
+                stubs.Add(at);
+            }
+        };
+
+    /// <summary>The writer: a record is not there any more.</summary>
+    public void Forget(RecordKey key)
+    {
+        if (Find(key) != 0)
+        {
+            Set(key, Nowhere);
+        }
     }
 
     /// <summary>The address of a record; 0: there is none.</summary>
@@ -81,8 +145,23 @@ internal sealed class RecordAddresses
 
         ref Slot slot = ref SlotFor(parts[part], hash, id, sub);
         count += slot.Word == 0 ? 1 : 0;
+        Count(AddressIn(slot.Word), -1);
+        Count(address, 1);
+        if (id != key.Main && address != Nowhere)
+        {
+            folded[id] = (key.Sub >> SubBits, address);
+        }
+
         Volatile.Write(ref slot.Id, id);
         Volatile.Write(ref slot.Word, (address << SubBits) | sub);
+    }
+
+    private void Count(long address, int change)
+    {
+        if (address >= begin)
+        {
+            pages.Add(address, change);
+        }
     }
 
     /// <summary>The slot that a record has; else the first free one on its way.</summary>
@@ -136,6 +215,12 @@ internal sealed class RecordAddresses
     /// </summary>
     private static (long Id, ushort Sub) Split(RecordKey key) =>
         (unchecked(key.Main + ((long)(key.Sub >> SubBits) << 48)), (ushort)key.Sub);
+
+    private RecordKey KeyIn(in Slot slot)
+    {
+        int high = folded.GetValueOrDefault(slot.Id).HighSub;
+        return new(unchecked(slot.Id - ((long)high << 48)), (high << SubBits) | (ushort)slot.Word);
+    }
 
     /// <summary>The same for four single writes in a row, and for four changes of one transaction.</summary>
     private static ulong Hash(long id, ushort sub) =>

@@ -48,12 +48,6 @@ internal sealed class RecordDevice : StorageDeviceBase
     /// <summary>The disk space that the log has ahead of its end.</summary>
     public RecordReserve Reserve { get; }
 
-    /// <summary>
-    /// During a recovery: what lies outside of this range is read as zeros. It is unchecked and may stem from an
-    /// earlier run of this member. FASTER takes the whole of a page for records.
-    /// </summary>
-    public (long Begin, long End) Visible { get; set; } = (0, long.MaxValue);
-
     /// <summary>For tests: throws or returns in place of the disk.</summary>
     internal Action<long, int>? BeforeWrite { get; set; }
 
@@ -93,7 +87,11 @@ internal sealed class RecordDevice : StorageDeviceBase
             callback(0, numBytesToWrite, context);
         });
 
-    public override void ReadAsync(
+    /// <summary>
+    /// FASTER's recovery gets empty pages, because it would believe each length in a damaged one. It needs no record:
+    /// <see cref="RecordAddresses"/> finds them. The store fills the pages afterwards.
+    /// </summary>
+    public override unsafe void ReadAsync(
         int segmentId,
         ulong sourceAddress,
         IntPtr destinationAddress,
@@ -103,24 +101,9 @@ internal sealed class RecordDevice : StorageDeviceBase
     ) =>
         writer.Post(() =>
         {
-            uint error = 0,
-                got = 0;
-            try
-            {
-                OnPageRead?.Invoke(((long)segmentId * SegmentBytes) + (long)sourceAddress, destinationAddress);
-                got = Read(segmentId, (long)sourceAddress, destinationAddress, (int)readLength);
-            }
-#pragma warning disable CA1031
-            catch (Exception e)
-#pragma warning restore CA1031
-            {
-                errors.Report(
-                    new IOException($"read {FileName}.{segmentId} @{sourceAddress} +{readLength}: {e.Message}", e)
-                );
-                error = 5;
-            }
-
-            callback(error, got, context);
+            OnPageRead?.Invoke(((long)segmentId * SegmentBytes) + (long)sourceAddress, destinationAddress);
+            new Span<byte>((void*)destinationAddress, (int)readLength).Clear();
+            callback(0, readLength, context);
         });
 
     private unsafe void Write(IntPtr source, int segment, long at, int length)
@@ -178,33 +161,5 @@ internal sealed class RecordDevice : StorageDeviceBase
 
         Files.Close();
         return true;
-    }
-
-    // Short reads at the end of the file are normal: FASTER reads to the next sector.
-    private unsafe uint Read(int segment, long at, IntPtr target, int length)
-    {
-        SafeFileHandle file = Files.Open(segment);
-        int got = 0;
-        while (got < length)
-        {
-            int read = RandomAccess.Read(file, new Span<byte>((byte*)target + got, length - got), at + got);
-            if (read == 0)
-            {
-                break;
-            }
-
-            got += read;
-        }
-
-        Hide(segment, at, target, got);
-        return (uint)got;
-    }
-
-    private unsafe void Hide(int segment, long at, IntPtr target, int length)
-    {
-        Span<byte> bytes = new((void*)target, length);
-        long address = ((long)segment * SegmentBytes) + at;
-        bytes[..(int)Math.Clamp(Visible.Begin - address, 0, bytes.Length)].Clear();
-        bytes[(int)Math.Clamp(Visible.End - address, 0, bytes.Length)..].Clear();
     }
 }

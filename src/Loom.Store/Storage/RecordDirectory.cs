@@ -79,19 +79,18 @@ internal sealed class RecordDirectory : IRecordDirectory
         CheckpointSearch search = new(Files, origin, log);
         List<KeptCheckpoint> whole = search.Run();
         List<Exception> damage = search.Damage;
-        for (int i = 0; i < whole.Count; i++)
+
+        // What the log can bring again needs no other member. So the first choice has no damage in those records.
+        OpenedRecords? opened = TryOpen(whole, rebuild, damage);
+        if (opened is null && origin.LogBase > 0 && whole.Count > 1)
         {
-            KeptCheckpoint candidate = whole[i];
-            KeptCheckpoint? before = whole
-                .Skip(i + 1)
-                .FirstOrDefault(other => other.File.Generation == candidate.File.Generation);
-            if (TryRecover(candidate, before, rebuild, damage) is { } records)
-            {
-                Keep(candidate, before);
-                current = records;
-                generation = candidate.File.Generation;
-                return new OpenedRecords(records, candidate.File.Stored, before?.Name.Index ?? 0);
-            }
+            // The one before cannot be used. Alone, the newest may have damaged records.
+            opened = TryOpen(whole[..1], rebuild, damage);
+        }
+
+        if (opened is not null)
+        {
+            return opened;
         }
 
         string what =
@@ -159,6 +158,30 @@ internal sealed class RecordDirectory : IRecordDirectory
         givenUp.Delete();
     }
 
+    private OpenedRecords? TryOpen(
+        List<KeptCheckpoint> whole,
+        Func<StoredState, IRecordRebuild> rebuild,
+        List<Exception> damage
+    )
+    {
+        for (int i = 0; i < whole.Count; i++)
+        {
+            KeptCheckpoint candidate = whole[i];
+            KeptCheckpoint? before = whole
+                .Skip(i + 1)
+                .FirstOrDefault(other => other.File.Generation == candidate.File.Generation);
+            if (TryRecover(candidate, before, rebuild, damage) is { } records)
+            {
+                Keep(candidate, before);
+                current = records;
+                generation = candidate.File.Generation;
+                return new OpenedRecords(records, candidate.File.Stored, before?.Name.Index ?? 0);
+            }
+        }
+
+        return null;
+    }
+
     private FasterRecordStore? TryRecover(
         KeptCheckpoint opened,
         KeptCheckpoint? before,
@@ -178,7 +201,10 @@ internal sealed class RecordDirectory : IRecordDirectory
                 target,
                 from,
                 Files.PathOf(opened.Name),
-                () => rebuild(from.Stored)
+                () => rebuild(from.Stored),
+                intactFrom: whose.LogBase == 0 ? 0
+                    : before is not null ? LogExtent.Of(Files.PathOf(before.Name), before.File).End
+                    : long.MaxValue
             );
         }
         catch (Exception e)

@@ -85,22 +85,6 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
     /// <summary>The file and the place of an address, for a message.</summary>
     public string Describe(long address) => $"{path}.{address / segmentBytes} at offset {address % segmentBytes}";
 
-    /// <summary>Reads what was written, on the caller's thread. Not across files.</summary>
-    public void ReadAt(long address, Span<byte> target)
-    {
-        SafeFileHandle file = Open((int)(address / segmentBytes));
-        for (int got = 0; got < target.Length; )
-        {
-            int read = RandomAccess.Read(file, target[got..], (address % segmentBytes) + got);
-            got +=
-                read > 0
-                    ? read
-                    : throw new IOException(
-                        $"{path}.{address / segmentBytes} ends at {(address % segmentBytes) + got}, before what was written there"
-                    );
-        }
-    }
-
     /// <summary>
     /// A write to a file has ended. Only then: a flush that began before would take the file for flushed, and what was
     /// written would never be.

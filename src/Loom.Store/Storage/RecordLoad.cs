@@ -3,72 +3,114 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Finds the records of a checkpoint at a start. What FASTER will take into its memory is read and verified. Of older
-/// files the hints are enough: each read verifies its record, and <see cref="RecordScrub"/> all of them.
+/// Finds the records of a checkpoint: from their hints, and from the records themselves where hints are missing. Damage
+/// does not end it. The sums of the checkpoint decide whether all that counts was found (S5). It changes nothing.
 /// </summary>
-/// <param name="directory">Of the checkpoint's generation.</param>
-/// <param name="checkpoint">What is opened.</param>
-/// <param name="extent">Its addresses.</param>
-internal sealed class RecordLoad(string directory, CheckpointFile checkpoint, LogExtent extent)
+internal sealed class RecordLoad
 {
-    private readonly string path = Path.Combine(directory, FasterRecordStore.FileName);
-    private readonly HintFiles hints = new(directory, checkpoint.SegmentBytes);
-    private readonly HintCodec codec = new();
+    private readonly HintFiles hints;
+    private string? firstDamage;
     private bool hasUsedHints;
 
-    /// <summary>Shows every record to a rebuild, and finishes that.</summary>
+    /// <param name="directory">Of the checkpoint's generation.</param>
+    /// <param name="checkpoint">What is opened.</param>
+    /// <param name="name">Its file.</param>
+    /// <param name="rebuild">Makes what sees every record. It may be called twice.</param>
     /// <exception cref="LoomException">Corruption: the files are not what the checkpoint was taken of.</exception>
-    public RecordAddresses Run(Func<IRecordRebuild> rebuild)
+    public RecordLoad(string directory, CheckpointFile checkpoint, string name, Func<IRecordRebuild> rebuild)
     {
+        hints = new(directory, checkpoint.SegmentBytes);
+        Scan = new(Path.Combine(directory, FasterRecordStore.FileName), checkpoint.PageBytes, checkpoint.SegmentBytes);
+        Extent = LogExtent.Of(name, checkpoint);
         try
         {
-            return Run(rebuild(), usesHints: true);
+            Addresses = Run(rebuild(), checkpoint.PageBytes);
         }
         catch (LoomException e) when (hasUsedHints && e.Code == LoomErrorCode.Corruption)
         {
-            // Only the records themselves can say that a checkpoint is damaged, and where.
-            hints.KeepWithin(0, 0);
-            return Run(rebuild(), usesHints: false);
+            HasWrongHints = true;
+            Addresses = Run(rebuild(), checkpoint.PageBytes);
         }
     }
 
-    private RecordAddresses Run(IRecordRebuild rebuild, bool usesHints)
+    public LogExtent Extent { get; }
+
+    public RecordAddresses Addresses { get; }
+
+    public RecordLogScan Scan { get; }
+
+    /// <summary>The records fit the checkpoint, and the hints do not.</summary>
+    public bool HasWrongHints { get; }
+
+    /// <summary>The records from an address on that are not intact.</summary>
+    /// <param name="from">The begin of the checkpoint, or of a page.</param>
+    /// <param name="stubs">Gets those that are stored as stubs.</param>
+    public List<RecordKey> FindDamaged(long from, List<RecordKey> stubs)
     {
-        RecordAddresses addresses = new(rebuild.ExpectedRecords) { Begin = extent.Begin };
-        RecordVisitor visit = (long address, RecordKey at, in RecordHeader header, RecordMark mark) =>
+        List<RecordKey> damaged = [];
+        for (long until; from < Extent.End; from = until)
+        {
+            until = Math.Min(Extent.End, Scan.EndOfPage(from));
+            damaged.AddRange(Scan.FindDamaged(from, until, Addresses, Addresses.StubsTo(stubs)));
+        }
+
+        return damaged;
+    }
+
+    /// <summary>The stubs of those records that have hints.</summary>
+    public Dictionary<RecordKey, byte[]> Describe(IReadOnlyList<RecordKey> records) =>
+        hints.Describe(records, Addresses);
+
+    private RecordAddresses Run(IRecordRebuild rebuild, int pageBytes)
+    {
+        RecordAddresses addresses = new(pageBytes, rebuild.ExpectedRecords) { Begin = Extent.Begin };
+        void Visit(long address, RecordKey at, in RecordHeader header, RecordMark mark)
         {
             rebuild.Add(at, header, mark);
             addresses.Set(at, address);
-        };
-        RecordLogScan scan = new(path, checkpoint.PageBytes, checkpoint.SegmentBytes);
-        long from = extent.Begin;
-        for (; usesHints && EndOfFile(from) <= extent.Hot; from = EndOfFile(from))
-        {
-            if (!TryHints(from, visit))
-            {
-                scan.Run(extent, from, EndOfFile(from), visit);
-            }
         }
 
-        scan.Run(extent, from, extent.End, visit);
-        rebuild.Finish();
+        void ReadRecords(long from, long until) =>
+            Scan.Run(
+                from,
+                until,
+                (address, at, stored) =>
+                    Visit(address, at, RecordCodec.ReadHeader(at, stored.Span), RecordPieces.MarkOf(at, stored.Span)),
+                (damage, _) => firstDamage ??= Scan.Describe(damage)
+            );
+
+        if (HasWrongHints)
+        {
+            ReadRecords(Extent.Begin, Extent.End);
+        }
+        else
+        {
+            hints.Read(Extent.Begin, Extent.End, VisitHint, ReadRecords);
+        }
+
+        Finish(rebuild);
         return addresses;
-    }
 
-    private bool TryHints(long from, RecordVisitor visit)
-    {
-        // A record file that is missing or cut is found at once, by the scan.
-        FileInfo records = new($"{path}.{from / checkpoint.SegmentBytes}");
-        ReadOnlySpan<byte> file = records.Exists && records.Length == checkpoint.SegmentBytes ? hints.Read(from) : [];
-        if (file.IsEmpty)
+        void VisitHint(long address, RecordKey at, in RecordHeader header, RecordMark mark)
         {
-            return false;
+            hasUsedHints = true;
+            Visit(address, at, header, mark);
         }
-
-        hasUsedHints = true;
-        codec.Read(file, from, visit);
-        return true;
     }
 
-    private long EndOfFile(long address) => ((address / checkpoint.SegmentBytes) + 1) * checkpoint.SegmentBytes;
+    private void Finish(IRecordRebuild rebuild)
+    {
+        try
+        {
+            rebuild.Finish();
+        }
+        catch (LoomException e) when (e.Code == LoomErrorCode.Corruption && firstDamage is not null)
+        {
+            throw new LoomException(
+                e.Code,
+                $"A record without hints is damaged in {firstDamage}. So {e.Text}",
+                inner: e
+            );
+        }
+    }
 }

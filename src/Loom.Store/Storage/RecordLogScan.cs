@@ -1,157 +1,166 @@
-using System.Buffers.Binary;
 using Loom.Store.Mvcc;
 using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Store.Storage;
 
+/// <summary>An intact record, head, piece or stub. Its bytes are valid until the scan reads the next page.</summary>
+internal delegate void StoredVisitor(long address, RecordKey at, ReadOnlyMemory<byte> stored);
+
 /// <summary>
-/// Reads record files and checks everything in them that FASTER would believe: headers, lengths, checksums, and that
-/// no record links to another. FASTER is given only what has passed. One thread.
+/// Reads record files, and shows each intact record (<see cref="LoggedRecord"/>). It goes on behind damage, so one bad
+/// record hides no other. One thread.
 /// </summary>
-/// <remarks>
-/// A record in the files, all multiples of 8 bytes:
-/// <code>
-/// offset 0  FASTER's word: 48 bits of zeros, flags
-///        8  main i64
-///        16 sub i32, zero i32
-///        24 length i32 of what follows
-///        28 crc32c u32 of the record, seeded with main and sub
-///        32 record, filled up with zeros
-/// </code>
-/// Records do not cross pages: the rest of a page is zero.
-/// </remarks>
+/// <param name="path">Of the files, without the number.</param>
+/// <param name="pageBytes">Of a page.</param>
+/// <param name="segmentBytes">Of a file.</param>
 internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes)
 {
-    private const int HeaderBytes = 28;
-    private const ulong Valid = 1UL << 56;
-    private const ulong InNewVersion = 1UL << 61;
-
-    // Dirty and modified are FASTER's own notes without meaning here; any other flag is none that a record of ours has.
-    private const ulong Known = Valid | InNewVersion | (1UL << 59) | (1UL << 62);
+    private const int BlockBytes = 4096;
 
     private byte[] buffer = [];
-    private LogExtent extent;
 
-    /// <summary>Shows all records of a checkpoint to a rebuild, and finishes that.</summary>
-    /// <param name="of">The checkpoint's addresses.</param>
-    /// <param name="rebuild">Sees every record.</param>
-    /// <param name="found">Is told the address of each.</param>
-    /// <exception cref="LoomException">Corruption: the files are not what the checkpoint was taken of.</exception>
-    public void Run(LogExtent of, IRecordRebuild rebuild, Action<RecordKey, long>? found = null)
+    /// <summary>The file and the place of an address, for a message.</summary>
+    public string Describe(long address) => $"{path}.{address / segmentBytes} at offset {address % segmentBytes}";
+
+    public long EndOfPage(long address) => ((address / pageBytes) + 1) * pageBytes;
+
+    /// <summary>Shows the records between two addresses, at each of which a record or a page begins.</summary>
+    /// <param name="from">The first address.</param>
+    /// <param name="until">The address behind the last record.</param>
+    /// <param name="visit">Sees the intact records, in order.</param>
+    /// <param name="damaged">Sees where each run of other bytes begins and ends.</param>
+    public void Run(long from, long until, StoredVisitor visit, Action<long, long> damaged)
     {
-        Run(of, of.Begin, of.End, (long address, RecordKey at, in RecordHeader header, RecordMark mark) =>
+        for (long end; from < until; from = end)
         {
-            rebuild.Add(at, header, mark);
-            found?.Invoke(at, address);
-        });
-        rebuild.Finish();
-    }
-
-    /// <summary>Shows the records between two addresses of a checkpoint.</summary>
-    /// <exception cref="CheckpointDamagedException">The files are damaged; names the file and the place.</exception>
-    public void Run(LogExtent of, long from, long until, RecordVisitor visit)
-    {
-        extent = of;
-        int most = (int)Math.Min(pageBytes, until - from);
-        buffer = buffer.Length >= most ? buffer : GC.AllocateUninitializedArray<byte>(most);
-        for (long at = from; at < until; )
-        {
-            long pageEnd = Math.Min(until, ((at / pageBytes) + 1) * pageBytes);
-            Span<byte> page = buffer.AsSpan(0, (int)(pageEnd - at));
-            Read(at, page);
-            ScanPage(at, page, pageEnd == extent.End, visit);
-            at = pageEnd;
+            end = Math.Min(until, EndOfPage(from));
+            int length = (int)(end - from);
+            buffer = buffer.Length >= length ? buffer : GC.AllocateUninitializedArray<byte>(length);
+            Read(from, buffer.AsSpan(0, length));
+            ScanPage(from, buffer.AsMemory(0, length), visit, damaged);
         }
-    }
-
-    private void ScanPage(long address, ReadOnlySpan<byte> page, bool isLast, RecordVisitor visit)
-    {
-        int at = 0;
-        while (at < page.Length)
-        {
-            ReadOnlySpan<byte> rest = page[at..];
-            ulong word =
-                rest.Length >= 8
-                    ? BinaryPrimitives.ReadUInt64LittleEndian(rest)
-                    : throw Damaged(address + at, "a record does not fit");
-            if (word == 0)
-            {
-                if (isLast || rest.ContainsAnyExcept((byte)0))
-                {
-                    throw Damaged(address + at, "there is a hole where records are");
-                }
-
-                return;
-            }
-
-            at += ScanRecord(address + at, word, rest, visit);
-        }
-    }
-
-    private int ScanRecord(long address, ulong word, ReadOnlySpan<byte> bytes, RecordVisitor visit)
-    {
-        int size =
-            bytes.Length < HeaderBytes + LoggedRecord.ChecksumBytes
-                ? -1
-                : BinaryPrimitives.ReadInt32LittleEndian(bytes[24..]);
-        if (
-            (word & ~Known) != 0
-            || size < LoggedRecord.ChecksumBytes
-            || size > FasterRecordStore.MaxRecordBytes + LoggedRecord.ChecksumBytes
-        )
-        {
-            throw Damaged(address, $"there is no record header (word {word:x16}, {size} bytes)");
-        }
-
-        int length = (HeaderBytes + size + 7) & ~7;
-        RecordKey key = new(
-            BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]),
-            BinaryPrimitives.ReadInt32LittleEndian(bytes[16..])
-        );
-        if (length > bytes.Length || BinaryPrimitives.ReadInt32LittleEndian(bytes[20..]) != 0)
-        {
-            throw Damaged(address, $"the record {key.Main}.{key.Sub} of {size} bytes does not fit");
-        }
-
-        if (IsRecovered(address, word))
-        {
-            ReadOnlySpan<byte> record = bytes[(HeaderBytes + LoggedRecord.ChecksumBytes)..(HeaderBytes + size)];
-            if (RecordChecksum.Of(key, record) != BinaryPrimitives.ReadUInt32LittleEndian(bytes[HeaderBytes..]))
-            {
-                throw Damaged(address, $"the checksum of the record {key.Main}.{key.Sub} does not match");
-            }
-
-            visit(address, key, RecordCodec.ReadHeader(key, record), RecordPieces.MarkOf(key, record));
-        }
-
-        return length;
     }
 
     /// <summary>
-    /// FASTER takes back what was written behind the checkpoint's version; with the fence there is none of the
-    /// applier's (H8).
+    /// Finds the records that should stand in a page, or in a part of it, and are not intact there. Other damage does no
+    /// harm: it is of records that were stored anew since.
     /// </summary>
-    private bool IsRecovered(long address, ulong word) =>
-        (word & Valid) != 0 && (address < extent.Fuzzy || (word & InNewVersion) == 0);
-
-    private void Read(long address, Span<byte> target)
+    public List<RecordKey> FindDamaged(long from, long until, RecordAddresses addresses, StoredVisitor? visit = null)
     {
-        string file = $"{path}.{address / segmentBytes}";
+        // Before the scan: the count only falls, so a record that moves meanwhile cannot hide a missing one.
+        int expected = addresses.CountInPage(from);
+        List<long> intact = [];
+        bool isDamaged = false;
+        Run(
+            from,
+            until,
+            (address, at, stored) =>
+            {
+                if (addresses.Find(at) == address)
+                {
+                    intact.Add(address);
+                }
+
+                visit?.Invoke(address, at, stored);
+            },
+            (_, _) => isDamaged = true
+        );
+
+        // Zeros at the end of a page look like its empty rest. Only the count knows of the records that stood there.
+        return (until % pageBytes == 0 ? intact.Count < expected : isDamaged)
+            ? addresses.FindAll(address => address >= from && address < until && intact.BinarySearch(address) < 0)
+            : [];
+    }
+
+    /// <summary>Reads within one file. What the disk cannot read, or the file lacks, comes as zeros.</summary>
+    public void Read(long address, Span<byte> target)
+    {
+        if (TryRead(address, target))
+        {
+            return;
+        }
+
+        for (int count; !target.IsEmpty; address += count)
+        {
+            count = Math.Min(target.Length, BlockBytes - (int)(address % BlockBytes));
+            if (!TryRead(address, target[..count]))
+            {
+                target[..count].Clear();
+            }
+
+            target = target[count..];
+        }
+    }
+
+    private void ScanPage(long address, ReadOnlyMemory<byte> page, StoredVisitor visit, Action<long, long> damaged)
+    {
+        bool endsPage = (address + page.Length) % pageBytes == 0;
+        for (int length; !page.IsEmpty; page = page[length..], address += length)
+        {
+            ReadOnlySpan<byte> rest = page.Span;
+            if (LoggedRecord.IsIntact(rest))
+            {
+                int bytes = LoggedRecord.RecordBytes(rest);
+                visit(address, LoggedRecord.KeyOf(rest), page.Slice(LoggedRecord.RecordOffset, bytes));
+                length = LoggedRecord.Length(bytes);
+            }
+            else if (
+                endsPage
+                && rest.Length <= LoggedRecord.Length(FasterRecordStore.MaxRecordBytes)
+                && !rest.ContainsAnyExcept((byte)0)
+            )
+            {
+                return;
+            }
+            else
+            {
+                length = DamagedBytes(rest);
+                damaged(address, address + length);
+            }
+        }
+    }
+
+    /// <summary>Up to the next intact record. A length that leads to one is believed: a value may look like records.</summary>
+    private static int DamagedBytes(ReadOnlySpan<byte> rest)
+    {
+        int next = LoggedRecord.Length(LoggedRecord.RecordBytes(rest));
+        if (next < rest.Length && LoggedRecord.IsIntact(rest[next..]))
+        {
+            return next;
+        }
+
+        next = LoggedRecord.Alignment;
+        while (next < rest.Length && !LoggedRecord.IsIntact(rest[next..]))
+        {
+            next += LoggedRecord.Alignment;
+        }
+
+        return Math.Min(next, rest.Length);
+    }
+
+    private bool TryRead(long address, Span<byte> target)
+    {
+        int got = 0;
         try
         {
-            using SafeFileHandle handle = File.OpenHandle(file, share: FileShare.ReadWrite | FileShare.Delete);
-            for (int got = 0; got < target.Length; )
+            using SafeFileHandle file = File.OpenHandle(
+                $"{path}.{address / segmentBytes}",
+                share: FileShare.ReadWrite | FileShare.Delete
+            );
+            for (int read = -1; got < target.Length && read != 0; got += read)
             {
-                int read = RandomAccess.Read(handle, target[got..], (address % segmentBytes) + got);
-                got += read > 0 ? read : throw Damaged(address + got, "the file ends early");
+                read = RandomAccess.Read(file, target[got..], (address % segmentBytes) + got);
             }
         }
         catch (IOException e) when (OpenProblem.Of(e) is null)
         {
-            throw new CheckpointDamagedException(file, address % segmentBytes, e.Message, e);
+            if (e is not (FileNotFoundException or DirectoryNotFoundException))
+            {
+                return false;
+            }
         }
-    }
 
-    private CheckpointDamagedException Damaged(long address, string what) =>
-        new($"{path}.{address / segmentBytes}", address % segmentBytes, what);
+        target[got..].Clear();
+        return true;
+    }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using FASTER.core;
 using Loom.Store.Mvcc;
+using Loom.Store.Repair;
 
 namespace Loom.Store.Storage;
 
@@ -20,6 +21,7 @@ namespace Loom.Store.Storage;
 /// 5 is copied behind the tombstone 9; both are compacted; the tombstone goes, the put is still there when the member
 /// restarts, and the key has come back. So they stay until a pass over the whole log, begun after they were compacted,
 /// has ended.</item>
+/// <item>A page goes only when none of its records is damaged any more: each is repaired, dropped, or a stub (S9).</item>
 /// <item>FASTER's own compaction is not used: it would append beside the applier, and it zeroes a record that lies
 /// across the end of a step (H1).</item>
 /// </list>
@@ -46,14 +48,15 @@ internal sealed class RecordReclaim
     private readonly FasterKV<StoredKey, SpanByte> store;
     private readonly RecordDevice device;
     private readonly RecordAddresses addresses;
-    private readonly RecordScrub scrub;
+    private readonly RepairThreads repair;
+    private readonly RecordLogScan scan;
+    private readonly int keepLost;
     private readonly RecordCheckpoints checkpoints;
     private readonly RecordAppender append;
     private readonly Func<long, long, bool> reserve;
     private readonly RecordThreads thread;
     private readonly List<Moving> moving = [];
     private IRecordOwner? owner;
-    private byte[] page = [];
     private long passEnd;
     private long passTrimmed = -1;
     private long tombstonesBelow = -1;
@@ -65,8 +68,9 @@ internal sealed class RecordReclaim
         FasterKV<StoredKey, SpanByte> store,
         RecordDevice device,
         RecordAddresses addresses,
-        RecordScrub scrub,
+        RepairThreads repair,
         RecordCheckpoints checkpoints,
+        RecordStoreOptions options,
         RecordErrors errors,
         RecordAppender append,
         Func<long, long, bool> reserve
@@ -75,7 +79,9 @@ internal sealed class RecordReclaim
         this.store = store;
         this.device = device;
         this.addresses = addresses;
-        this.scrub = scrub;
+        this.repair = repair;
+        scan = new(device.FileName, device.PageBytes, device.SegmentBytes);
+        keepLost = options.KeepLostMilliseconds;
         this.checkpoints = checkpoints;
         this.append = append;
         this.reserve = reserve;
@@ -88,9 +94,6 @@ internal sealed class RecordReclaim
 
     /// <summary>For tests: called with the address of each page before it is looked at.</summary>
     internal Action<long>? BeforePage { get; set; }
-
-    /// <summary>It met damage on a member that is alone, and gives nothing back any more.</summary>
-    internal bool IsEnded { get; private set; }
 
     /// <summary>A checkpoint would let files go: there are some below the begin of the log.</summary>
     public bool WantsCheckpoint => device.Files.FirstAddress + device.SegmentBytes <= addresses.Begin;
@@ -136,8 +139,6 @@ internal sealed class RecordReclaim
     {
         try
         {
-            // Kept: every large array that is made anew brings a collection of the oldest generation nearer.
-            page = page.Length > 0 ? page : GC.AllocateUninitializedArray<byte>(device.PageBytes);
             while (!closed && owner is { } whose && IsWorth(whose))
             {
                 Step(whose);
@@ -146,13 +147,6 @@ internal sealed class RecordReclaim
         catch (LoomException) when (closed)
         {
             // What it worked on is being closed.
-        }
-        catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption && scrub.HasOnlyCopy)
-        {
-            // With other members this member stops, and its restart repairs it. Alone, it must serve until the backup.
-            // It stays "working", so it never starts again.
-            IsEnded = true;
-            return;
         }
 
         moving.Clear();
@@ -195,9 +189,7 @@ internal sealed class RecordReclaim
             passEnd = store.Log.TailAddress;
         }
 
-        Span<byte> bytes = page.AsSpan(0, (int)(until - from));
-        device.Files.ReadAt(from, bytes);
-        long moved = MoveNeeded(whose, from, bytes);
+        long moved = MoveNeeded(whose, from, until);
         if (!MoveBegin(whose, until))
         {
             return;
@@ -214,29 +206,46 @@ internal sealed class RecordReclaim
     }
 
     /// <summary>Appends what is needed of a page again. Returns how many bytes that was.</summary>
-    private long MoveNeeded(IRecordOwner whose, long address, ReadOnlySpan<byte> bytes)
+    private long MoveNeeded(IRecordOwner whose, long from, long until)
     {
         long moved = 0;
         int turn = 0;
-        for (int at = 0; !closed && TryRead(address + at, bytes[at..], out LoggedRecord record); at += record.Length)
+        List<RecordKey> damaged = scan.FindDamaged(from, until, addresses, (address, at, stored) =>
         {
-            if (!record.IsValid || !IsNeeded(whose, address + at, record))
+            if (closed || addresses.Find(at) != address || !IsNeeded(whose, at, stored.Span))
             {
-                continue;
+                return;
             }
 
-            moving.Add(new(record.Key, at + LoggedRecord.RecordOffset, record.Record.Length));
-            moved += record.Length;
-            turn += record.Length;
+            moving.Add(new(at, address, stored));
+            moved += LoggedRecord.Length(stored.Length);
+            turn += LoggedRecord.Length(stored.Length);
             if (moving.Count == TurnRecords || turn >= TurnBytes)
             {
                 AppendMoving(whose);
                 turn = 0;
             }
-        }
-
+        });
         AppendMoving(whose);
+        AwaitRepair(damaged, until);
         return moved;
+    }
+
+    private void AwaitRepair(List<RecordKey> damaged, long until)
+    {
+        long stubsFrom = Environment.TickCount64 + keepLost;
+        do
+        {
+            damaged.RemoveAll(at => addresses.Find(at) is var address && (address == 0 || address >= until));
+            foreach (RecordKey at in damaged)
+            {
+                DamagedRecord record = repair.NoteWhenRoom(at, scan.Describe(addresses.Find(at)));
+                record.MustMove = Environment.TickCount64 >= stubsFrom;
+            }
+        } while (damaged.Count > 0 && repair.Wait(1000));
+
+        // The store closes, and the page must stay.
+        closed |= damaged.Count > 0;
     }
 
     private void AppendMoving(IRecordOwner whose)
@@ -250,9 +259,10 @@ internal sealed class RecordReclaim
                     return;
                 }
 
-                foreach (Moving record in moving)
+                // Not a stub whose record was repaired meanwhile.
+                foreach (Moving record in moving.Where(one => addresses.Find(one.Key) == one.Address))
                 {
-                    append(record.Key, page.AsSpan(record.At, record.Length));
+                    append(record.Key, record.Stored.Span);
                 }
 
                 moving.Clear();
@@ -266,39 +276,21 @@ internal sealed class RecordReclaim
         }
     }
 
-    private bool IsNeeded(IRecordOwner whose, long address, in LoggedRecord record)
+    private bool IsNeeded(IRecordOwner whose, RecordKey at, ReadOnlySpan<byte> stored)
     {
-        // Of the needless ones too: whether it is needed is asked with the key that stands in it.
-        if (!record.IsIntact)
-        {
-            throw scrub.Damaged(address, $"the checksum of record {record.Key.Main}.{record.Key.Sub} does not match");
-        }
-
-        RecordHeader header = RecordCodec.ReadHeader(record.Key, record.Record);
-        if (whose.Needs(header.Key, RecordPieces.OwnerOf(record.Key)))
+        RecordHeader header = RecordCodec.ReadHeader(at, stored);
+        if (whose.Needs(header.Key, RecordPieces.OwnerOf(at)))
         {
             return true;
         }
 
-        if (!header.IsTombstone || record.Key.Main < tombstonesBelow)
+        if (!header.IsTombstone || at.Main < tombstonesBelow)
         {
             return false;
         }
 
-        keptTombstones |= record.Key.Main < passTrimmed;
+        keptTombstones |= at.Main < passTrimmed;
         return true;
-    }
-
-    private bool TryRead(long address, ReadOnlySpan<byte> rest, out LoggedRecord record)
-    {
-        try
-        {
-            return LoggedRecord.TryRead(rest, out record);
-        }
-        catch (InvalidDataException e)
-        {
-            throw scrub.Damaged(address, e.Message.TrimEnd('.'));
-        }
     }
 
     /// <summary>False: the store closes.</summary>
@@ -335,5 +327,5 @@ internal sealed class RecordReclaim
         Thread.Sleep(TimeSpan.FromSeconds(Math.Clamp(Math.Max(disk, processor), 0, MaxPauseSeconds)));
     }
 
-    private readonly record struct Moving(RecordKey Key, int At, int Length);
+    private readonly record struct Moving(RecordKey Key, long Address, ReadOnlyMemory<byte> Stored);
 }

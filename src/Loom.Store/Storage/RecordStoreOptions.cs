@@ -1,3 +1,7 @@
+using Loom.Store.Repair;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
 namespace Loom.Store.Storage;
 
 /// <summary>Settings of the record store. Sizes are powers of two, in bytes.</summary>
@@ -36,8 +40,14 @@ internal sealed record RecordStoreOptions
     /// </summary>
     public long ReserveBytes { get; set; } = 16L << 20;
 
-    /// <summary>Whether no other member has these records. Any thread.</summary>
-    public Func<bool> IsAlone { get; set; } = static () => false;
+    /// <summary>The other members, which have copies of the records. Null: they are not known yet. Any thread.</summary>
+    public Func<IReadOnlyList<CopySource>?> Sources { get; set; } = static () => [];
+
+    /// <summary>
+    /// How long a lost record keeps its page from being given back, in milliseconds. Then a stub takes its place. Until
+    /// then it is read again and again, because a disk may recover.
+    /// </summary>
+    public int KeepLostMilliseconds { get; set; } = 60_000;
 
     /// <summary>From the start to the first scrub, in milliseconds.</summary>
     public int FirstScrubMilliseconds { get; set; } = 60_000;
@@ -48,8 +58,8 @@ internal sealed record RecordStoreOptions
     /// <summary>How fast a scrub reads: 8 GB take a quarter of an hour.</summary>
     public int ScrubBytesPerSecond { get; set; } = 8 << 20;
 
-    /// <summary>Is told the first damage that a read or the scrub finds. Any thread.</summary>
-    public Action<string>? OnDamage { get; set; }
+    /// <summary>Is told of damage.</summary>
+    public ILogger Log { get; set; } = NullLogger.Instance;
 
     /// <summary>For tests: throws in place of a full disk; the address up to which space is asked for.</summary>
     public Action<long>? BeforeAllocate { get; set; }

@@ -28,7 +28,7 @@ internal sealed class RecordWriter(
                 throw new InvalidOperationException($"record {key.Main}.{key.Sub} was written before with other bytes");
             }
         }
-        else if (record.Length > FasterRecordStore.MaxRecordBytes)
+        else if (RecordPieces.IsCut(record))
         {
             RecordPieces.Cut(key, record, (at, piece) => AppendStored(at, piece));
         }

@@ -22,7 +22,9 @@ internal sealed class StoredRecordDirectory(string path) : IRecordDirectory
                 CheckpointFile file = read();
                 RequireOurs(name, file, origin);
                 return new OpenedRecords(
-                    StoredRecords.Open(path, file, name, rebuild(file.Stored)),
+                    new StoredRecords(
+                        new(RecordGenerations.PathOf(path, file.Generation), file, name, () => rebuild(file.Stored))
+                    ),
                     file.Stored,
                     PreviousIndex: 0
                 );
@@ -35,7 +37,7 @@ internal sealed class StoredRecordDirectory(string path) : IRecordDirectory
 
         // A log that begins at its first entry leads to the whole state.
         return origin.LogBase == 0
-            ? new OpenedRecords(StoredRecords.Empty(), State: null, PreviousIndex: 0)
+            ? new OpenedRecords(new StoredRecords(null), State: null, PreviousIndex: 0)
             : throw new SnapshotNeededException(
                 origin.LogBase,
                 damage.Count == 0 ? $"{path} holds no checkpoint" : string.Join(" ", damage)

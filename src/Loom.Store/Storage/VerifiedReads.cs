@@ -4,20 +4,20 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads whole records from memory or the files: compares each with its checksum, and joins those that are stored in
+/// Reads whole records from memory or the files: compares each with its checksum, has damage repaired, and joins those that are stored in
 /// pieces. Any thread.
 /// </summary>
 /// <param name="addresses">Where they are.</param>
 /// <param name="memory">Has the newest.</param>
 /// <param name="disk">Has the others.</param>
 /// <param name="errors">The store's.</param>
-/// <param name="damaged">Is told the address and what is wrong there, and gives the exception.</param>
+/// <param name="repair">Gives what stands for a damaged record: <see cref="RepairThreads.Read"/>.</param>
 internal sealed class VerifiedReads(
     RecordAddresses addresses,
     MemoryPages memory,
     DiskReads disk,
     RecordErrors errors,
-    Func<long, string, Exception> damaged
+    Func<RecordKey, ReadOnlyMemory<byte>> repair
 ) : IRecordReads
 {
     /// <summary>Reads of one caller that wait for the disk together.</summary>
@@ -61,6 +61,21 @@ internal sealed class VerifiedReads(
 
             ReadSome(some, places, results[at..]);
         }
+    }
+
+    /// <summary>What is stored under a key, from the memory or else from its file. False: neither has it intact.</summary>
+    public bool TryReadIntact(RecordKey key, out ReadOnlyMemory<byte> stored)
+    {
+        errors.ThrowIfEnded();
+        long address = addresses.Find(key);
+        FoundRecord found = new(null);
+        if (address != 0 && !(TryReadAtOnce(address, ref found) && found.IsIntact(key)))
+        {
+            found = disk.Await(Begin(address));
+        }
+
+        stored = found.IsIntact(key) && !RecordStub.Is(found.Record.Span) ? found.Record : default;
+        return !stored.IsEmpty || (addresses.Find(key) != address && TryReadIntact(key, out stored));
     }
 
     private void ReadSome(ReadOnlySpan<RecordKey> keys, ReadOnlySpan<long> places, Span<ReadOnlyMemory<byte>> results)
@@ -110,24 +125,26 @@ internal sealed class VerifiedReads(
     /// <summary>Verifies what was found, and joins its pieces.</summary>
     private bool TryComplete(RecordKey key, long address, in FoundRecord found, out ReadOnlyMemory<byte> record)
     {
-        if (!found.IsIntact(key))
+        if (found.IsIntact(key) && !RecordStub.Is(found.Record.Span))
+        {
+            record = found.Record;
+        }
+        else
         {
             // A page whose write failed is no damage. Nor is a file that was given back after the record had moved.
             errors.ThrowIfEnded();
-            return addresses.Find(key) != address
-                ? TryRead(key, null, out record)
-                : throw damaged(address, $"the checksum of the record {key.Main}.{key.Sub} does not match");
+            if (addresses.Find(key) != address)
+            {
+                return TryRead(key, null, out record);
+            }
+
+            disk.LeaveIfAsynchronous();
+            record = repair(key);
         }
 
-        record = found.Record;
-        if (!RecordPieces.IsHead(record.Span))
-        {
-            return true;
-        }
-
-        // A piece that is gone: compaction has overtaken the read.
-        bool isWhole = RecordPieces.TryJoin(key, record.Span, this, out byte[] joined);
-        record = isWhole ? joined : default;
-        return isWhole;
+        // A record or a piece that is gone: compaction has overtaken the read.
+        return RecordPieces.IsHead(record.Span)
+            ? RecordPieces.TryJoin(key, record.Span, this, out record)
+            : !record.IsEmpty;
     }
 }

@@ -64,7 +64,7 @@ internal static class WriteCauses
             failed = $"The write failed after {Text(report.Duration)}";
         (WriteCause cause, string member, string explanation, string advice) = status switch
         {
-            { LogPause: not null } or { ApplyPause: not null } => (
+            { SpacePause: not null } => (
                 WriteCause.Disk,
                 self,
                 $"{failed}, while the disk of {self} was full.",

@@ -333,12 +333,7 @@ internal static class WatchHistory
         return null;
     }
 
-    private static LoomException Corruption(RecordGoneException gone) =>
-        new(
-            LoomErrorCode.Corruption,
-            $"{gone.Message} The watch ends. Restart this member: its records are rebuilt from the log.",
-            inner: gone
-        );
+    private static LoomException Corruption(RecordGoneException gone) => RecordCodec.Malformed(gone.At, "is gone");
 
     /// <summary>The versions of a range from a revision on.</summary>
     private struct Finder(KeyRange range, long from, int budget, List<RecordKey> found) : IVersionVisitor

@@ -80,10 +80,13 @@ internal sealed class RulesTests
         ("few inodes", p => p["b"].Root!.Disk!.FreeInodes = 99, "Warning disk-low b"),
         ("no inodes", p => p["b"].Root!.Disk!.FreeInodes = 0, "Critical disk-full b"),
         ("import runs", p => p["b"].Root!.IsImporting = true, "Warning import-unfinished"),
+        ("records were repaired", p => p["b"].Root!.RepairedRecords = 2, "Note records-repaired b"),
+        ("a value is lost", p => p["b"].Root!.LostValues = "a key", "Critical value-lost b"),
+        ("an old value is lost", p => p["b"].Root!.LostHistory = "a key", "Warning history-lost b"),
         (
-            "a record file is damaged",
-            p => p["b"].Root!.RecordDamage = "hlog.log.3 is damaged.",
-            "Critical records-damaged b"
+            "a copy may be left",
+            p => (p["b"].Root!.LostValues, p["b"].Root!.CopiesMayBeLeft) = ("a key", true),
+            "Critical copy-unreachable b"
         ),
         ("backups fail", p => p["b"].Root!.BackupProblem = "No space.", "Warning backup-fails b"),
         ("file system hangs", p => p["b"].Root!.Disk = null, "Warning disk-unreadable b"),

@@ -39,7 +39,7 @@ internal sealed class MemberProcess
     private bool applying;
     private bool preparing;
     private bool paused;
-    private bool applyPaused;
+    private ApplyPaused? pause;
     private long wakeAt = long.MaxValue;
     private long pausedUntil;
 
@@ -52,6 +52,13 @@ internal sealed class MemberProcess
         Log = recovered.Log;
         SimRandom disk = random.Split("checkpoints");
         member.Records.Later = act => After(disk.Tail(cluster.Swarm.CheckpointLatency), act);
+        if (cluster.Swarm.DamageRecordsEvery > 0)
+        {
+            SimRandom repairs = random.Split("repairs");
+            member.Records.Wrap = (records, isNew) =>
+                new SimRecords(records, member, repairs) { Damaged = isNew ? [] : member.DamagedRecords };
+        }
+
         Machine = new SimMachine(cluster.ApplyLog, cluster.Watches, member.Number, member.Records)
         {
             HasSpace = () => member.Disk.CapacityBytes > 0,
@@ -571,6 +578,7 @@ internal sealed class MemberProcess
         );
         cluster.Coverage.Installed++;
         member.StateReplaced();
+        member.DamagedRecords = (Machine.Records as SimRecords)?.Damaged ?? [];
         checkpointIndex = installed.Opened.CheckpointIndex;
         cluster.Checker.ObserveApplied(member.Number);
         Feed?.Installed(installed.Opened.Index);
@@ -581,23 +589,35 @@ internal sealed class MemberProcess
 
     private void Apply(ApplyWork work)
     {
-        if (!Applier.TryReserve(work, out string? obstacle))
+        bool isReplaced = pause is { LacksData: true } && works.Any(next => next is InstallWork);
+        if (!isReplaced && !Applier.TryReserve(work, out string? obstacle))
         {
-            if (!applyPaused)
+            if (pause?.LacksData != Applier.LacksData)
             {
-                cluster.Coverage.ApplyPauses++;
-                Post(new ApplyPaused(obstacle));
+                cluster.Coverage.ApplyPauses += Applier.LacksData ? 0 : 1;
+                cluster.Coverage.DataPauses += Applier.LacksData ? 1 : 0;
+                Post(pause = new ApplyPaused(obstacle, Applier.LacksData));
             }
 
-            applyPaused = true;
             After(10 * Ns.Millisecond, () => Apply(work));
             return;
         }
 
-        if (applyPaused)
+        if (pause is not null)
         {
-            applyPaused = false;
+            pause = null;
             Post(new ApplyPaused(null));
+        }
+
+        if (isReplaced)
+        {
+            cluster.Coverage.DataPausesReplaced++;
+            object[] kept = [.. works.Where(next => next is not ApplyWork)];
+            works.Clear();
+            Array.ForEach(kept, works.Enqueue);
+            applying = false;
+            ApplySoon();
+            return;
         }
 
         applying = false;

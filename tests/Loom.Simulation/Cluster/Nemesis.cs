@@ -24,6 +24,7 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         Repeat("flush error", swarm.FlushErrorEvery, FailDisk);
         Repeat("wipe", swarm.WipeEvery, Wipe);
         Repeat("damage", swarm.DamageEvery, Damage);
+        Repeat("damaged records", swarm.DamageRecordsEvery, new RecordDamage(cluster).Happen);
         Repeat("old copy", swarm.OldCopyEvery, RestoreOldCopy);
         Repeat("transfer", swarm.TransferEvery, Transfer);
         Repeat("reset", swarm.ResetEvery, own =>

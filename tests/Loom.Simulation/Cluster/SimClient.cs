@@ -175,13 +175,26 @@ internal sealed class SimClient
         }
     }
 
-    /// <summary>False: the member has no state yet, and says so (S4).</summary>
-    private bool ReadHere(ISimReplica member, ClientOperation operation)
+    /// <summary>False: a value has no copy that the member can reach now (S9).</summary>
+    private bool TryRead(ISimReplica member, ClientOperation operation)
     {
         try
         {
             workload.Read(member, operation);
             return true;
+        }
+        catch (LoomException refusal) when (cluster.MayMeetDamage(refusal))
+        {
+            return false;
+        }
+    }
+
+    /// <summary>False: the member has no state yet, and says so (S4).</summary>
+    private bool ReadHere(ISimReplica member, ClientOperation operation)
+    {
+        try
+        {
+            return TryRead(member, operation);
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.StateAwaited)
         {
@@ -229,9 +242,8 @@ internal sealed class SimClient
 
     private void Completed(ISimReplica member, ClientOperation operation, ReadCompletion completion)
     {
-        if (completion.Succeeded)
+        if (completion.Succeeded && TryRead(member, operation))
         {
-            workload.Read(member, operation);
             Finish(operation, OperationStatus.Acknowledged);
         }
         else

@@ -71,6 +71,19 @@ internal sealed class Coverage
     /// <summary>Members that lost every usable checkpoint, and not their log.</summary>
     public long StatesLost { get; set; }
 
+    public long RecordsDamaged { get; set; }
+
+    public long Repaired { get; set; }
+
+    /// <summary>Values that a snapshot lacked, and its receiver too.</summary>
+    public long Stubs { get; set; }
+
+    /// <summary>Appliers that waited for a value.</summary>
+    public long DataPauses { get; set; }
+
+    /// <summary>Those of them that went on by a snapshot.</summary>
+    public long DataPausesReplaced { get; set; }
+
     /// <summary>
     /// Leases that ended by time, and those that lived on although somebody said that they shall end.
     /// </summary>
@@ -135,6 +148,11 @@ internal sealed class Coverage
         Resumed += other.Resumed;
         Finished += other.Finished;
         StatesLost += other.StatesLost;
+        RecordsDamaged += other.RecordsDamaged;
+        Repaired += other.Repaired;
+        Stubs += other.Stubs;
+        DataPauses += other.DataPauses;
+        DataPausesReplaced += other.DataPausesReplaced;
         LeasesEnded += other.LeasesEnded;
         LeasesSpared += other.LeasesSpared;
         Changes += other.Changes;
@@ -254,6 +272,9 @@ internal sealed class SimCluster
     public bool VotesMove => Changes.AreOn || Swarm.FailoverDelay > 0;
 
     public Coverage Coverage { get; } = new();
+
+    public bool MayMeetDamage(Loom.Store.LoomException error) =>
+        Swarm.DamageRecordsEvery > 0 && error.Code == Loom.Store.LoomErrorCode.Corruption;
 
     /// <summary>Small segments, so that their ends, recycling and restatements (L2, L6) are met often.</summary>
     public DurableLogOptions LogOptions =>

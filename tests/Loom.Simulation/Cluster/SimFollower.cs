@@ -69,10 +69,12 @@ internal sealed class SimFollower(LoomStateMachine machine, WatchChecker checker
             isReady = !read.Rests;
             if (read.End is { } end)
             {
-                // Nothing is compacted here: it ends with a state that was found to be wrong, or with the process.
-                watcher = end.Code is Loom.Store.LoomErrorCode.WatchLost or Loom.Store.LoomErrorCode.Stopped
-                    ? null
-                    : throw new SimulationFailure("watch", $"watch {number} of n{member} ended: {end.Message}");
+                // Nothing is compacted here: it ends with a state that was found to be wrong, with the process, or at a lost value.
+                watcher =
+                    end.Code is LoomErrorCode.WatchLost or LoomErrorCode.Stopped
+                    || (end.Code == LoomErrorCode.Corruption && machine.Records is SimRecords)
+                        ? null
+                        : throw new SimulationFailure("watch", $"watch {number} of n{member} ended: {end.Message}");
             }
             else if (read.Batch is { } batch)
             {

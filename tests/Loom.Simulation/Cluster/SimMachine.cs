@@ -83,10 +83,14 @@ internal sealed class SimMachine : IReplicatedStateMachine, IDisposable
     /// <summary>A full disk (S6).</summary>
     public Func<bool> HasSpace { get; init; } = () => true;
 
+    public IRecordStore Records => machine.Records;
+
+    public bool LacksData => HasSpace() && machine.LacksData;
+
     public bool TryReserve(ReadOnlySpan<ReadOnlyMemory<byte>> payloads, out string? obstacle)
     {
         obstacle = HasSpace() ? null : "the disk is full";
-        return obstacle is null;
+        return obstacle is null && (Records is not SimRecords || machine.TryReserve(payloads, out obstacle));
     }
 
     public bool BeginCheckpoint(StatePosition at, Action<Exception?> completed) =>

@@ -82,6 +82,9 @@ internal sealed class SimMember : IMemberView, ISimReplica
     /// <summary>The records directory: of each life the newest two checkpoints.</summary>
     public MemoryRecordDirectory Records { get; private set; } = new();
 
+    /// <summary>Of the records in force. They stay damaged across restarts.</summary>
+    public SortedSet<Loom.Store.Mvcc.RecordKey> DamagedRecords { get; set; } = [];
+
     /// <summary>Counts processes.</summary>
     public int Life { get; private set; }
 

@@ -30,6 +30,9 @@ internal sealed record Swarm
     /// <summary>From this seed on there are observers. Half of these seeds have read leases.</summary>
     public const ulong FirstWithObservers = 3_000_000;
 
+    /// <summary>From this seed on there are no observers. Half of these seeds have damaged records (S9).</summary>
+    public const ulong FirstWithDamagedRecords = 4_000_000;
+
     public required IReadOnlyList<Place> Places { get; init; }
 
     public PlacementGoal Goal { get; init; }
@@ -96,6 +99,9 @@ internal sealed record Swarm
     public long WipeEvery { get; init; }
 
     public long DamageEvery { get; init; }
+
+    /// <summary>Mean time until records are damaged on all members at once.</summary>
+    public long DamageRecordsEvery { get; init; }
 
     /// <summary>Mean time between old copies of a disk that are put back.</summary>
     public long OldCopyEvery { get; init; }
@@ -201,6 +207,12 @@ internal sealed record Swarm
             return swarm;
         }
 
+        if (seed >= FirstWithDamagedRecords)
+        {
+            swarm = leases.Chance(0.25) ? swarm.WithReadLeases(leases) : swarm;
+            return seed % 10 is 1 or 2 or 4 or 5 or 7 ? swarm.WithDamagedRecords(random.Split("records")) : swarm;
+        }
+
         swarm = leases.Chance(0.5) ? swarm.Calmer() : swarm;
         if (seed < FirstWithObservers)
         {
@@ -220,6 +232,18 @@ internal sealed record Swarm
         {
             Observers = Observers with { Count = observers, Clients = 8 },
             MaxValueBytes = 30,
+        };
+
+    /// <summary>No member loses its disk or its state here: it may keep the only good copy of a record.</summary>
+    private Swarm WithDamagedRecords(SimRandom random) =>
+        this with
+        {
+            DamageRecordsEvery = random.Between(1, 8) * ElectionTimeout,
+            CheckpointEntries = Math.Min(CheckpointEntries, random.Between(5, 60)),
+            WipeEvery = 0,
+            DamageEvery = 0,
+            OldCopyEvery = 0,
+            LostState = 0,
         };
 
     /// <summary>Beside other faults, a cluster seldom has leases out. So half of the seeds have few of them.</summary>

@@ -99,8 +99,9 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
                 }
 
                 break;
+            case LoomException { Code: LoomErrorCode.Corruption } when swarm.DamageRecordsEvery > 0:
             case null when response.Deduplicated:
-                // The reads of the first application are gone (P2); its revision and branch are in the outcome.
+                // Its reads are damaged (S9) or gone (P2). Its revision and branch are in the outcome.
                 operation.Revision = response.Outcome.Revision;
                 operation.Succeeded = operation.Conditions.Count == 0 || response.Outcome.Branch != 0;
                 operation.Changed = operation.Effects is [{ Value: 0 }]

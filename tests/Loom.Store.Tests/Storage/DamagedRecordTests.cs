@@ -31,9 +31,7 @@ internal sealed class DamagedRecordTests
             await store.PutAsync($"fill/{i}", new byte[1_000_000]);
         }
 
-        // Without hints, a start would find the damage, and rebuild the records from the log.
-        string hints = Path.Combine(Path.GetDirectoryName(Records.Device.FileName)!, "hints.0");
-        Assert.That(() => File.Exists(hints), Is.True.After(60_000, 10));
+        await Wait.UntilAsync(() => Records.Scrub.Hinted > 32 << 20);
         using FileStream file = new(
             Records.Device.FileName + ".0",
             FileMode.Open,
@@ -94,24 +92,22 @@ internal sealed class DamagedRecordTests
     }
 
     [Test]
-    public async Task A_compaction_leaves_the_damaged_file_where_it_is()
+    public async Task It_starts_again_and_the_advice_of_its_error_ends_the_damage()
     {
+        await store.DisposeAsync();
+        store = await LoomStore.OpenAsync(options);
+        Assert.That(
+            () => store.Get(Key),
+            Throws.InstanceOf<LoomException>().With.Message.Contains("put the key again")
+        );
+
         await store.DeleteAsync(new DeleteOperation(KeyRange.Prefix("fill/")));
         await store.Maintenance.CompactAsync(await store.PutAsync(Key, "new"u8.ToArray()));
-        Assert.That(() => Records.Damage, Is.Not.Null.After(60_000, 10), "giving space back has met it");
-        Assert.That(() => Records.Reclaimer!.IsEnded, Is.True.After(60_000, 10));
+        await Wait.UntilAsync(() => store.Status.Warnings.Count == 0 && Records.BeginAddress >= Records.Device.PageBytes);
 
-        await store.PutAsync(Other);
-
-        // A start goes on with giving space back, before it knows its members.
-        for (int start = 0; start < 2; start++)
-        {
-            await store.DisposeAsync();
-            store = await LoomStore.OpenAsync(options);
-            Assert.That(() => Records.Damage, Is.Not.Null.After(60_000, 10));
-            Assert.That(Records.Damage, Does.Contain("the only copy"));
-            Assert.That(await store.GetAsync<string>("damaged"), Is.EqualTo("new"));
-        }
+        await store.DisposeAsync();
+        store = await LoomStore.OpenAsync(options);
+        Assert.That(await store.GetAsync<string>("damaged"), Is.EqualTo("new"));
     }
 
     [Test]

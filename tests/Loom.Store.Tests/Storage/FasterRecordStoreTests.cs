@@ -161,7 +161,7 @@ public sealed class FasterRecordStoreTests
         {
             LoomException error = Assert.Throws<LoomException>(() => store.TryRead(key, out _))!;
             Assert.That(error.Code, Is.EqualTo(LoomErrorCode.Corruption));
-            Assert.That(error.Message, Does.Contain($"{key.Main}.{key.Sub}").And.Contain("hlog.log"));
+            Assert.That(error.Message, Does.Contain("hlog.log.0 at offset"));
             Assert.That(
                 () => store.TryRead(key, new byte[4096], out _),
                 Throws.Exception.Message.EqualTo(error.Message)

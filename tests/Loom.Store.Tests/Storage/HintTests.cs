@@ -7,7 +7,7 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
 
-/// <summary>A start reads hints in the place of old record files. No damage may go unseen for that (decision 0005).</summary>
+/// <summary>A start reads hints in the place of records. They may be damaged themselves (decision 0080).</summary>
 [Category(Tier.Slow)]
 internal sealed class HintTests
 {
@@ -56,78 +56,6 @@ internal sealed class HintTests
     }
 
     [Test]
-    public void A_read_refuses_a_damaged_record_and_the_next_start_refuses_its_file()
-    {
-        Fill();
-        Overwrite("hlog.log.0", 1000, "damage"u8);
-        using (CheckpointDirectory again = new(root))
-        {
-            Assert.That(again.Records.Damage, Is.Null);
-            Assert.That(
-                () => again.Records.TryRead(new(2, 0), out _),
-                Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Corruption)
-            );
-            Assert.That(again.Records.Damage, Does.Contain("hlog.log.0 is damaged at offset 64"));
-            Assert.That(again.Records.TryRead(new(3, 0), out _), "its neighbour is served");
-        }
-
-        RequireRefused("hlog.log.0");
-    }
-
-    [Test]
-    public void A_member_that_is_alone_starts_again_and_serves_its_other_records()
-    {
-        Fill();
-        Overwrite("hlog.log.0", 1000, "damage"u8);
-        for (int start = 0; start < 2; start++)
-        {
-            using CheckpointDirectory again = new(root, options: Scrubbing with { IsAlone = () => true });
-            Assert.That(again.Opened, Is.Not.Null);
-            Assert.That(() => again.Records.TryRead(new(2, 0), out _), Throws.InstanceOf<LoomException>());
-            Assert.That(again.Records.Damage, Does.Contain("do not restart it yet"));
-            Assert.That(again.Records.TryRead(new(3, 0), out _));
-        }
-    }
-
-    [Test]
-    public void An_inspection_finds_damage_behind_hints_and_says_that_a_start_would_not()
-    {
-        Fill();
-        Overwrite("hlog.log.0", 1000, "damage"u8);
-        CheckpointFiles files = new(root);
-        CheckpointFile newest = files.Read(files.List()[0]);
-        CheckpointReport report = new CheckpointInspector(root, newest.ClusterId, newest.Member).Run()[0];
-        Assert.That(report.Damage, Does.Contain("hlog.log.0 is damaged at offset 64").And.Contain("delete hints.*"));
-        Assert.That(report.HasHints);
-    }
-
-    [TestCase(1000, 1, TestName = "The scrub finds a changed value")]
-    [TestCase(64 + 24, 4, TestName = "The scrub finds a changed length")]
-    [TestCase(-1, 0, TestName = "The scrub finds zeros in the place of the last record of a page")]
-    public void The_scrub_finds_damage_that_no_read_meets(int at, int bytes)
-    {
-        Fill();
-        byte[] whole = File.ReadAllBytes(PathOf("hlog.log.0"));
-        if (at < 0)
-        {
-            at = whole.AsSpan().LastIndexOf("key-0"u8) - RecordCodec.HeaderBytes - LoggedRecord.RecordOffset;
-            Overwrite("hlog.log.0", at, new byte[FileBytes - at]);
-        }
-
-        Overwrite("hlog.log.0", at, [.. whole.Skip(at).Take(bytes).Select(one => (byte)~one)]);
-        List<string> told = [];
-        using (CheckpointDirectory again = new(root, options: Scrubbing with { OnDamage = told.Add }))
-        {
-            Assert.That(() => again.Records.Scrub.Rounds, Is.Positive.After(60_000, 5));
-            Assert.That(told, Has.One.Contains("hlog.log.0"));
-            again.Put(0);
-            Assert.That(again.Fault, Is.Null, "the member goes on");
-        }
-
-        RequireRefused("");
-    }
-
-    [Test]
     public void The_scrub_finds_nothing_while_space_is_given_back()
     {
         using CheckpointDirectory live = new(root, options: Scrubbing with { ScrubMilliseconds = 1 });
@@ -138,7 +66,10 @@ internal sealed class HintTests
             while (live.Machine.Trimming.Step(1000)) { }
         }
 
-        Assert.That((live.Records.Damage, live.Fault), Is.EqualTo(((string?)null, (Exception?)null)));
+        Assert.That(
+            (live.Records.Damage.Repaired, live.Records.Damage.Warning, live.Fault),
+            Is.EqualTo((0L, (string?)null, (Exception?)null))
+        );
         Assert.That(live.Records.Scrub.Rounds, Is.Positive);
         Assert.That(() => File.Exists(PathOf("hints.0")), Is.False.After(60_000, 5));
     }
@@ -152,7 +83,7 @@ internal sealed class HintTests
         {
             byte[] bytes = [.. whole];
             bytes[bit / 8] ^= (byte)(1 << (bit % 8));
-            Assert.That(HintCodec.Covers(bytes, 64, FileBytes), Is.False, $"bit {bit}");
+            Assert.That(HintCodec.Split(bytes).Count(), Is.EqualTo(HintCodec.Split(whole).Count() - 1), $"bit {bit}");
         }
 
         foreach (byte[] wrong in (byte[][])[whole[..^1], [], File.ReadAllBytes(PathOf("hints.1")), OfOtherRecords()])
@@ -161,26 +92,34 @@ internal sealed class HintTests
             using CheckpointDirectory again = new(root, options: Scrubbing);
             Assert.That(again.Answers(), Is.EqualTo(responses));
             Assert.That(() => again.Records.Scrub.Rounds, Is.Positive.After(60_000, 5));
-            Assert.That(File.ReadAllBytes(PathOf("hints.0")), Is.EqualTo(whole));
-            Assert.That(again.Records.Damage, Is.Null);
+            Assert.That(
+                HintCodec
+                    .Split(File.ReadAllBytes(PathOf("hints.0")))
+                    .Where(block => block.From < FileBytes)
+                    .Sum(block => block.Until - block.From),
+                Is.EqualTo(FileBytes - 64)
+            );
+            Assert.That(again.Records.Damage.Repaired, Is.Zero);
         }
 
         static byte[] OfOtherRecords()
         {
             HintCodec codec = new();
-            codec.Begin(0, FileBytes);
+            codec.Begin(64);
             codec.Add(64, new(2, 0), new("other"u8, false, 2, 1, 0), new(1, 40));
-            return codec.Complete().ToArray();
+            codec.End(FileBytes);
+            return codec.Blocks.ToArray();
         }
     }
 
-    [TestCase(0)]
-    [TestCase(FileBytes - 1)]
-    public void A_record_file_that_is_cut_is_found_at_the_start(int bytes)
+    [Test]
+    public void A_record_that_is_damaged_together_with_its_hints_is_found_at_the_start()
     {
         Fill();
-        File.WriteAllBytes(PathOf("hlog.log.1"), File.ReadAllBytes(PathOf("hlog.log.1"))[..bytes]);
+        Overwrite("hlog.log.1", 1000, "damage"u8);
+        Overwrite("hints.1", 40, "damage"u8);
         RequireRefused("hlog.log.1");
+        Assert.That(File.Exists(PathOf("hints.2")), "the other hints stay");
     }
 
     // Behind the older checkpoint other records will be written, perhaps at other addresses.
@@ -196,7 +135,10 @@ internal sealed class HintTests
 
         using CheckpointDirectory again = new(root);
         Assert.That(again.Index, Is.EqualTo(70));
-        Assert.That(Directory.GetFiles(PathOf(""), "hints.*"), Is.EqualTo([PathOf("hints.0")]));
+        IEnumerable<HintBlock> blocks = Directory
+            .GetFiles(PathOf(""), "hints.*")
+            .SelectMany(file => HintCodec.Split(File.ReadAllBytes(file)));
+        Assert.That(blocks.Max(block => block.Until), Is.EqualTo(again.Records.SizeBytes));
     }
 
     private string PathOf(string name) => Path.Combine(root, "g-1", name);
@@ -207,11 +149,11 @@ internal sealed class HintTests
         return Fill(live);
     }
 
-    /// <summary>So much that the first three files have left the memory, and have their hints.</summary>
+    /// <summary>So much that the first three files have left the memory. All have their hints.</summary>
     private List<string> Fill(CheckpointDirectory live)
     {
         live.Overwrite(Keys, 1, ValueBytes);
-        Assert.That(() => File.Exists(PathOf("hints.2")), Is.True.After(60_000, 5));
+        Assert.That(() => live.Records.Scrub.Hinted == live.Records.SizeBytes, Is.True.After(60_000, 5));
         return live.Answers();
     }
 

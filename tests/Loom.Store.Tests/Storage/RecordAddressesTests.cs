@@ -13,7 +13,7 @@ public sealed class RecordAddressesTests
     public void It_responds_as_a_dictionary_that_forgets_what_lies_below_the_begin(int seed, int expected)
     {
         Random random = new(seed);
-        RecordAddresses addresses = new(expected);
+        RecordAddresses addresses = new(4 << 20, expected);
         Dictionary<RecordKey, long> model = [];
         List<RecordKey> keys = [];
         long tail = 64;
@@ -49,7 +49,7 @@ public sealed class RecordAddressesTests
     public void A_record_is_found_at_every_moment_while_it_moves_and_the_table_grows()
     {
         const int Kept = 1000;
-        RecordAddresses addresses = new();
+        RecordAddresses addresses = new(4 << 20);
         long tail = 64;
         MoveAll();
         using CancellationTokenSource stop = new();

@@ -271,7 +271,7 @@ internal sealed class SpaceReclaimTests
     }
 
     [Test]
-    public void Damage_in_a_page_that_is_given_back_ends_the_store_and_names_the_place()
+    public void Damage_in_a_record_that_is_not_needed_keeps_no_page_from_being_given_back()
     {
         using CheckpointDirectory live = new(root);
         live.Overwrite(keys: 2_000, rounds: 8, bytes: 1_000);
@@ -289,11 +289,11 @@ internal sealed class SpaceReclaimTests
         }
 
         live.Compact(live.Machine.Revision);
-        while (live.Machine.Trimming.Step(1000)) { }
-
-        Assert.That(() => live.Fault?.Message ?? "", Does.Contain("hlog.log.0 is damaged at offset").After(60_000, 20));
-        Assert.That(() => live.Machine.WantsCheckpoint, Throws.InstanceOf<LoomException>());
-        Assert.That(() => live.Put(1), Throws.InstanceOf<LoomException>());
+        Assert.That(
+            () => live.Settle() > 0 && !File.Exists(Path.Combine(root, "g-1", "hlog.log.0")),
+            Is.True.After(60_000, 20)
+        );
+        Assert.That((live.Fault, live.Records.Damage.Warning), Is.EqualTo(((Exception?)null, (string?)null)));
     }
 
     private static void Read(CheckpointDirectory live, int seed, int keys, ref bool done, ref Exception? failure)

@@ -18,6 +18,14 @@ internal static class BackupText
         data.Fact("backup", report.Path);
         data.Fact("revision", $"{report.Revision}, {Compaction(report.CompactRevision.Number)}");
         data.Fact("keys", $"{report.Keys}, {report.Records} records");
+        if (report.LostValues > 0)
+        {
+            data.Fact(
+                "lost",
+                $"{report.LostValues} of these keys have no value: no member had a good copy. Keep an older backup."
+            );
+        }
+
         data.Fact("bytes", $"{report.Bytes}");
         data.Fact("hash", report.Hash);
         if (report.KeyId is not null)

@@ -1,0 +1,61 @@
+using Loom.Raft;
+using Loom.Store.Apply;
+using Loom.Store.Model;
+using Loom.Store.Repair;
+
+namespace Loom.Store.Replica;
+
+/// <summary>Both ends of the RPC by which members repair each other's records (S9).</summary>
+internal static class RecordRpc
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>A state that is wrong, or is still to come, gives no copies (S5).</summary>
+    public static void Serve(MemberRpc rpc, LoomStateMachine machine) =>
+        rpc.Handle(
+            RecordCopies.Topic,
+            (request, cancellationToken) =>
+                ColdReads.RunAsync(
+                    request,
+                    keys =>
+                        RecordCopies.Respond(
+                            machine.Current is { IsCondemned: false, Records: IStoredRecords own } ? own : null,
+                            keys
+                        ),
+                    cancellationToken
+                ),
+            isForObservers: true
+        );
+
+    /// <summary>The other members: the source of an observer first, then those that are heard, the nearest first. Null: this one has no cluster yet.</summary>
+    public static IReadOnlyList<CopySource>? Sources(IRaftNode? node)
+    {
+        if (node?.Status is not { ClusterId: not 0 } status)
+        {
+            return null;
+        }
+
+        return
+        [
+            .. node
+                .Configuration.Members.Where(member => member.Id != status.MemberId)
+                .OrderBy(member =>
+                    member.Id == status.Source
+                        ? -1
+                        : Distance(status.Peers.FirstOrDefault(peer => peer.Id == member.Id))
+                )
+                .Select(member => new CopySource(member.Name, request => Call(node, member.Id, request))),
+        ];
+    }
+
+    private static double Distance(PeerStatus? peer) =>
+        peer is { IsHeard: true, RttMilliseconds: >= 0 } ? peer.RttMilliseconds : double.MaxValue;
+
+#pragma warning disable VSTHRD002, RS0030 // The thread of the repair waits. It is not one of the pool.
+    private static ReadOnlyMemory<byte>? Call(IRaftNode node, MemberId member, byte[] request) =>
+        node.Rpc.CallAsync(member, RecordCopies.Topic, request, Timeout).GetAwaiter().GetResult()
+            is { Problem: null } response
+            ? response.Bytes
+            : (ReadOnlyMemory<byte>?)null;
+#pragma warning restore VSTHRD002, RS0030
+}
