@@ -45,9 +45,10 @@ internal sealed class RaftDirectory(string path, DirectoryLock? hold) : IDisposa
     /// </summary>
     /// <param name="machine">Not open yet. It reads the application's files and must not change them; it stays the
     /// caller's.</param>
+    /// <param name="others">Directories of other members, which may have copies of damaged entries.</param>
     /// <exception cref="RaftException">There is no state that can be used.</exception>
-    public RaftReplay Replay(IReplicatedStateMachine machine) =>
-        RaftReplay.Open(ReadOnlyFileSystem.Instance, Path, machine);
+    public RaftReplay Replay(IReplicatedStateMachine machine, IEnumerable<string> others) =>
+        RaftReplay.Open(ReadOnlyFileSystem.Instance, Path, others, machine);
 
     public void Dispose() => hold?.Dispose();
 }

@@ -12,10 +12,10 @@ namespace Loom.Raft;
 /// <summary>
 /// Applies the log of a stopped member to a state machine, up to the last entry. A leader with this log would commit
 /// all of it, so this is the most that the directory can give. Nothing in the directory changes.
-/// Where the log is damaged, what is left is the state of the newest checkpoint. One thread.
+/// Damaged entries come from the logs of other directories. Where the end of the log is lost, the newest checkpoint is left. One thread.
 /// </summary>
 internal sealed class RaftReplay(
-    StoredLog? log,
+    IStoredLog? log,
     LogIdentity whose,
     Applier applier,
     IReadOnlyList<ConfigurationAt> configurations
@@ -38,7 +38,7 @@ internal sealed class RaftReplay(
     public long LastIndex { get; private init; }
 
     /// <summary>Its term.</summary>
-    public long LastTerm => log?.Terms.TermAt(LastIndex) ?? AppliedTerm;
+    public long LastTerm => log?.State.Terms.TermAt(LastIndex) ?? AppliedTerm;
 
     /// <summary>The cluster that the directory belongs to.</summary>
     public ulong ClusterId => whose.ClusterId;
@@ -55,17 +55,29 @@ internal sealed class RaftReplay(
     /// </summary>
     public string? LeftOut { get; private init; }
 
+    /// <summary>The first damaged entry that no directory has a copy of. The replay ends before it. Null: there is none.</summary>
+    public long? LostIndex { get; private init; }
+
+    /// <summary>Entries of other directories were needed.</summary>
+    public bool HasCopies => log is DamagedLog { Copied: > 0 };
+
     private IReadOnlyList<ConfigurationAt> Configurations { get; } = configurations;
 
     /// <summary>Opens the machine at the directory's newest state.</summary>
     /// <exception cref="RaftException">There is no state that can be used.</exception>
-    internal static RaftReplay Open(IFileSystem files, string path, IReplicatedStateMachine machine)
+    internal static RaftReplay Open(
+        IFileSystem files,
+        string path,
+        IEnumerable<string> others,
+        IReplicatedStateMachine machine
+    )
     {
         MemberIdentity? identity = Try(() => MemberIdentity.Read(files, path));
         LogIdentity? known = identity is null ? null : new LogIdentity(identity.ClusterId, identity.Id);
-        StoredLog? log = identity is { IsFormed: false }
+        IStoredLog? log = identity is { IsFormed: false }
             ? null
-            : Try(() => StoredLog.Open(files, $"{path}/raft", known));
+            : Try<IStoredLog>(() => StoredLog.Open(files, $"{path}/raft", known))
+                ?? Try(() => Gather(files, path, others, known));
         try
         {
             if ((log?.Identity ?? known) is not { ClusterId: not 0 } whose)
@@ -74,7 +86,7 @@ internal sealed class RaftReplay(
             }
 
             Applier applier = new(machine, new SessionTable());
-            OpenNewest(applier, whose, log?.State);
+            OpenNewest(applier, whose, log);
             string? leftOut = log is null ? "its log is damaged" : null;
             if (log is not null && !LeadsOn(log, applier))
             {
@@ -89,6 +101,10 @@ internal sealed class RaftReplay(
                 throw NoState(path, $"{leftOut}, and it has no checkpoint");
             }
 
+            long? lost = (log as DamagedLog)
+                ?.Missing.TakeWhile(index => index > applier.AppliedIndex)
+                .Min(index => (long?)index);
+            long last = lost - 1 ?? log?.State.LastIndex ?? applier.AppliedIndex;
             return new RaftReplay(
                 log,
                 whose,
@@ -97,11 +113,9 @@ internal sealed class RaftReplay(
             )
             {
                 LeftOut = leftOut,
-                CommittedIndex = Math.Max(
-                    log is null ? 0 : Math.Min(log.State.CommitHint, log.State.LastIndex),
-                    applier.AppliedIndex
-                ),
-                LastIndex = log?.State.LastIndex ?? applier.AppliedIndex,
+                LostIndex = lost,
+                CommittedIndex = Math.Max(Math.Min(log?.State.CommitHint ?? 0, last), applier.AppliedIndex),
+                LastIndex = last,
             };
         }
         catch
@@ -145,26 +159,41 @@ internal sealed class RaftReplay(
 
     public void Dispose() => log?.Dispose();
 
-    /// <summary>The newest state from which the log goes on; where there is none, the newest.</summary>
-    private static void OpenNewest(Applier applier, LogIdentity whose, StreamState? log)
+    private static DamagedLog? Gather(IFileSystem files, string path, IEnumerable<string> others, LogIdentity? known)
     {
-        try
+        DamagedLog? log = DamagedLog.Examine(files, $"{path}/raft", known);
+        foreach (string other in others)
         {
-            _ = applier.Open(
-                new StateOrigin(whose.ClusterId, whose.MemberId, log?.BaseIndex ?? 0, log?.LastIndex ?? long.MaxValue)
-            );
+            _ = log?.Fill(wanted => Try(() => LogCopies.Find(files, $"{other}/raft", log.Identity.ClusterId, wanted)));
         }
-        catch (SnapshotNeededException)
+        return log;
+    }
+
+    /// <summary>The newest state behind all damage; else one from which the log goes on; else any.</summary>
+    private static void OpenNewest(Applier applier, LogIdentity whose, IStoredLog? log)
+    {
+        long[] bases = log is null ? [] : [(log as DamagedLog)?.WholeAfter ?? log.State.BaseIndex, log.State.BaseIndex];
+        foreach (long least in bases.Distinct())
         {
-            _ = applier.Open(new StateOrigin(whose.ClusterId, whose.MemberId, 0, long.MaxValue));
+            try
+            {
+                _ = applier.Open(new StateOrigin(whose.ClusterId, whose.MemberId, least, log!.State.LastIndex));
+                return;
+            }
+            catch (SnapshotNeededException)
+            {
+                // The next choice holds less.
+            }
         }
+        _ = applier.Open(new StateOrigin(whose.ClusterId, whose.MemberId, 0, long.MaxValue));
     }
 
     /// <summary>L9: the log goes on from the state. Otherwise the state alone is what was committed.</summary>
-    private static bool LeadsOn(StoredLog log, Applier applier) =>
+    private static bool LeadsOn(IStoredLog log, Applier applier) =>
         applier.AppliedIndex <= log.State.LastIndex
         && applier.AppliedIndex >= log.State.BaseIndex
-        && (applier.AppliedIndex == 0 || log.Terms.TermAt(applier.AppliedIndex) == applier.AppliedTerm);
+        && log.Configurations.Any(at => at.Index <= applier.AppliedIndex)
+        && (applier.AppliedIndex == 0 || log.State.Terms.TermAt(applier.AppliedIndex) == applier.AppliedTerm);
 
     /// <summary>Without a log no configuration is known: the member stands for itself.</summary>
     private static ConfigurationAt[] Alone(LogIdentity whose, MemberIdentity? identity, long index)

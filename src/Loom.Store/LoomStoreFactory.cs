@@ -237,13 +237,28 @@ internal static class LoomStoreFactory
     {
         long known = node.RecoveredCommitIndex;
         long stoodAt = -1;
+        using CancellationTokenSource waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         while (true)
         {
-            await node.WaitAsync(
-                    status => status.AppliedIndex >= known || status.ApplyPause is not null,
-                    cancellationToken
-                )
-                .ConfigureAwait(false);
+            Task replayed = node.WaitAsync(
+                status => status.AppliedIndex >= known || status.ApplyPause is not null,
+                waiting.Token
+            );
+
+            // Without a source the wait has no end. The open member then says what to do.
+            while (
+                await Task.WhenAny(replayed, Task.Delay(Timeout, CancellationToken.None)).ConfigureAwait(false)
+                != replayed
+            )
+            {
+                if (node.Status is { LacksSource: true, AppliedIndex: 0 })
+                {
+                    await waiting.CancelAsync().ConfigureAwait(false);
+                    return;
+                }
+            }
+
+            await replayed.ConfigureAwait(false);
             RaftNodeStatus status = node.Status;
             if (status.AppliedIndex >= known || (status.ApplyPause is not null && status.AppliedIndex == stoodAt))
             {

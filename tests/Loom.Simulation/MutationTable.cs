@@ -144,7 +144,8 @@ internal static partial class MutationTable
 
     private static ulong FirstSeedFor(string mutation) =>
         mutation.StartsWith('O') ? Swarm.FirstWithObservers
-        : mutation.StartsWith("S9-", StringComparison.Ordinal) ? Swarm.FirstWithDamagedRecords
+        : mutation.StartsWith("S9-", StringComparison.Ordinal) || mutation.StartsWith("L11-", StringComparison.Ordinal)
+            ? Swarm.FirstWithDamagedRecords
         : mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
         : mutation.StartsWith("E13-", StringComparison.Ordinal) ? Swarm.FirstWithGoalChanges
         : mutation.StartsWith("E9-", StringComparison.Ordinal)

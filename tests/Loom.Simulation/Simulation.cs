@@ -227,7 +227,7 @@ internal sealed class Simulation
 
     private bool AllAreComplete() =>
         !cluster.VotesMove
-        && cluster.Swarm is { MoveEvery: 0, DamageRecordsEvery: 0 }
+        && cluster.Swarm is { MoveEvery: 0, DamageRecordsEvery: 0, DamageEntriesEvery: 0 }
         && !AnyMoved()
         && !cluster.Members.Any(m => m.HasLostState);
 

@@ -150,7 +150,7 @@ internal sealed class LoomRecoveryTests
     /// <summary>The state of the checkpoint is whole: it is offered, and never chosen in silence.</summary>
     [Test]
     [Category(Tier.Slow)]
-    public async Task Of_a_damaged_log_the_checkpoint_is_left_and_must_be_accepted()
+    public async Task Of_a_log_without_its_end_the_checkpoint_is_left_and_must_be_accepted()
     {
         long revision;
         await using (LoomStore store = await OpenAsync(data))
@@ -158,12 +158,7 @@ internal sealed class LoomRecoveryTests
             revision = (await FillAsync(store, 0, 20)).Number;
         }
 
-        foreach (string log in Directory.GetFiles(Path.Combine(data, "raft"), "*.log"))
-        {
-            byte[] bytes = await File.ReadAllBytesAsync(log);
-            bytes[20] ^= 1;
-            await File.WriteAllBytesAsync(log, bytes);
-        }
+        File.Delete(Path.Combine(data, "raft", "synced"));
 
         LoomSurvivor survivor = LoomRecovery.Examine(data);
         Assert.That(survivor.Problem, Does.Contain("is damaged at offset"));
@@ -490,7 +485,7 @@ internal sealed class LoomRecoveryTests
         CancellationToken cancellationToken = default
     ) =>
         await LoomRecovery.RecoverAsync(
-            LoomRecoveryPlan.Of([LoomRecovery.Examine(data, CancellationToken.None)], acceptRisk: "a test"),
+            LoomRecoveryPlan.Of([LoomRecovery.Examine(data, null, CancellationToken.None)], acceptRisk: "a test"),
             file,
             options,
             revisionBump,

@@ -24,7 +24,7 @@ internal static class Checks
         "not-ready",
         "A member has no data yet",
         "The member waits for its cluster to form, or copies data from another member. It is critical when no endpoint has data.",
-        "Start every voter of the list of members, each with the same list and the same cluster token. Check that they reach each other."
+        "Start every voter of the list of members, each with the same list and the same cluster token. Check that they reach each other. If no member has a state, follow docs/operate/lost-majority.md."
     );
 
     public static readonly Check NoQuorum = Add(

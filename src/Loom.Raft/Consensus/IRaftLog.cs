@@ -21,7 +21,8 @@ internal interface IRaftLog : ILogTerms
 
     /// <summary>
     /// Entries from <paramref name="from"/> to at most <paramref name="to"/> (inclusive), stopping before
-    /// <paramref name="maxBytes"/> of bodies are exceeded, but at least one.
+    /// <paramref name="maxBytes"/> of bodies are exceeded, but at least one. It ends before a damaged entry, so it may give
+    /// none. The caller reads again later (L11).
     /// </summary>
     IReadOnlyList<Entry> Read(long from, long to, long maxBytes);
 

@@ -275,6 +275,11 @@ internal sealed class Leader
 
             replicator.AskSnapshot(member);
         }
+        else
+        {
+            // The last read may have ended before a damaged entry, which has a copy by now (L11).
+            replicator.SendAppends(member);
+        }
     }
 
     /// <summary>A request for a read lease, a receipt or a release. A holder may have left the configuration (G5).</summary>

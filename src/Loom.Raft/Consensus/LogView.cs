@@ -66,7 +66,7 @@ internal sealed class LogView(IRaftLog log)
     public LogSlice Read(long from, long maxBytes)
     {
         long last = log.LastIndex;
-        if (cached.Entries is null || readFrom != from || readLast != last)
+        if (cached.Entries is not { Count: > 0 } || readFrom != from || readLast != last)
         {
             IReadOnlyList<Entry> entries = log.Read(from, last, maxBytes);
             long bytes = 0;

@@ -136,6 +136,11 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         {
             LogSlice slice = state.Log.Read(to.Next, state.Options.AppendBytes);
             int count = (int)Math.Min(slice.Entries.Count, end - to.Next + 1);
+            if (count == 0)
+            {
+                return;
+            }
+
             SendAppend(to, count == slice.Entries.Count ? slice.Entries : [.. slice.Entries.Take(count)]);
             to.Sent(to.Next - 1 + count, slice.Bytes);
         }

@@ -128,25 +128,52 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
     /// </summary>
     private void ReadLog(MemberIdentity? identity)
     {
-        using StoredLog log = StoredLog.Open(
-            files,
-            LogPath,
-            identity is null ? null : new LogIdentity(identity.ClusterId, identity.Id)
-        );
-        report = report with
+        LogIdentity? whose = identity is null ? null : new LogIdentity(identity.ClusterId, identity.Id);
+        try
         {
-            Log = new RaftLogReport
+            using StoredLog log = StoredLog.Open(files, LogPath, whose);
+            report = report with { Log = Describe(log) };
+        }
+        catch (Exception e) when (e is CorruptionException or UnreadableException)
+        {
+            using DamagedLog? log = DamagedLog.Examine(files, LogPath, whose);
+            if (log is not { Configurations.Count: > 0 })
             {
-                Segments = log.Segments.Count,
-                Bytes = log.Segments.Sum(segment => segment.Bytes),
-                BaseIndex = log.State.BaseIndex,
-                LastIndex = log.State.LastIndex,
-                Term = log.State.HardState.Term,
-                CommitHint = Math.Min(log.State.CommitHint, log.State.LastIndex),
-                Configuration = log.Configurations[^1].Configuration,
-                TermAt = log.Terms.TermAt,
-            },
+                throw;
+            }
+
+            CorruptionException damage = e as CorruptionException ?? LogDamage.Of((UnreadableException)e);
+            report = report with
+            {
+                Log = Describe(log) with
+                {
+                    Damage = $"{damage.File} is damaged at offset {damage.Offset}.",
+                    DamagedIndex = log.Missing.FirstOrDefault(),
+                },
+            };
+        }
+    }
+
+    private RaftLogReport Describe(IStoredLog log)
+    {
+        long[] segments = SegmentHeader.SequencesIn(files, LogPath);
+        return new RaftLogReport
+        {
+            Segments = segments.Length,
+            Bytes = segments.Sum(LengthOf),
+            BaseIndex = log.State.BaseIndex,
+            LastIndex = log.State.LastIndex,
+            Term = log.State.HardState.Term,
+            CommitHint = Math.Min(log.State.CommitHint, log.State.LastIndex),
+            Configuration = log.Configurations[^1].Configuration,
+            TermAt = log.State.Terms.TermAt,
         };
+    }
+
+    private long LengthOf(long segment)
+    {
+        using IFile file = files.Open(SegmentHeader.PathOf(LogPath, segment), create: false);
+        return file.Length;
     }
 
     private void Guard(Action read)

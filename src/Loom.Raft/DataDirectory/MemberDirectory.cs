@@ -69,6 +69,9 @@ internal sealed class MemberDirectory : IDisposable
     /// <summary>Why the directory must not be used; null: nothing is wrong with it.</summary>
     public CorruptionException? Damage { get; private set; }
 
+    /// <summary>The log was found damaged at this start, and its end is known: it may be repaired (L11).</summary>
+    public (DamagedLog Log, CorruptionException Damage)? Repair { get; private set; }
+
     /// <summary>
     /// The members as the proposal lists them, or as they were listed when it was restored, or null. Like a formed
     /// directory, such a one ignores the flags (N5): it cannot take back what it has said.
@@ -113,19 +116,54 @@ internal sealed class MemberDirectory : IDisposable
         }
     }
 
-    /// <summary>Opens the log of a formed member. Null: it is damaged, and <see cref="Damage"/> says where.</summary>
+    /// <summary>
+    /// Opens the log of a formed member. Null: it is damaged. Then <see cref="Repair"/> is set, or <see cref="Damage"/>.
+    /// </summary>
     public RecoveredLog? OpenLog()
     {
+        LogIdentity whose = new(Identity.ClusterId, Identity.Id);
         try
         {
-            return LogDirectory.Open(files, LogPath, new LogIdentity(Identity.ClusterId, Identity.Id), Draw(ref seed));
+            return LogDirectory.Open(files, LogPath, whose, Draw(ref seed));
         }
-        catch (CorruptionException damage) when (MayRejoin)
+        catch (Exception e) when (e is CorruptionException or UnreadableException)
         {
-            Suspect(damage);
+            CorruptionException damage = e as CorruptionException ?? LogDamage.Of((UnreadableException)e);
+            if (Repair is null && DamagedLog.Examine(files, LogPath, whose) is { } damaged)
+            {
+                Repair = (damaged, damage);
+            }
+            else if (MayRejoin && e == damage)
+            {
+                Suspect(damage);
+            }
+            else
+            {
+                throw;
+            }
             return null;
         }
     }
+
+    /// <summary>Writes the repaired log, durably. <see cref="OpenLog"/> opens it then.</summary>
+    /// <exception cref="RaftException">CannotOpen: it cannot be written.</exception>
+    public void RewriteLog(DamagedLog repaired)
+    {
+        try
+        {
+            LogRewrite.Run(files, LogPath, repaired, Draw(ref seed), new DurableLogOptions());
+        }
+        catch (IOException e)
+        {
+            throw RaftException.CannotOpen(
+                $"The log in {path} is damaged, and its repair cannot be written: {e.Message}. Nothing is lost. Free space or mend the disk, and start the member again.",
+                e
+            );
+        }
+    }
+
+    /// <summary>Any thread. What the log here has of these entries.</summary>
+    public LogCopies FindEntries(WantedEntries wanted) => LogCopies.Find(files, LogPath, Identity.ClusterId, wanted);
 
     /// <summary>
     /// What is in here must not be used, and the log is closed: from now on this directory only stands in (see above).

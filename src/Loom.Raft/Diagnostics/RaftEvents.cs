@@ -67,4 +67,6 @@ internal static class RaftEvents
     public static readonly EventId ObserverCapture = new(2060, nameof(ObserverCapture));
     public static readonly EventId VoteGiven = new(2070, nameof(VoteGiven));
     public static readonly EventId VoteKept = new(2071, nameof(VoteKept));
+    public static readonly EventId LogDamaged = new(2072, nameof(LogDamaged));
+    public static readonly EventId LogRepaired = new(2073, nameof(LogRepaired));
 }

@@ -23,7 +23,7 @@ internal sealed class MemberPeers
     public MemberPeers(
         HostContext context,
         MemberDirectory directory,
-        RecoveredLog? log,
+        LogSummary? log,
         IPeerEvents events,
         PeerHello? guide = null
     )
@@ -134,7 +134,7 @@ internal sealed class MemberPeers
         };
     }
 
-    private LocalMemberState StandingOf(RecoveredLog? log)
+    private LocalMemberState StandingOf(LogSummary? log)
     {
         RaftNodeOptions options = context.Options;
         // A restored directory has its list, as one that has agreed to a proposal: the flags count no more.
@@ -166,7 +166,7 @@ internal sealed class MemberPeers
             Configurations = log.Configurations,
             Commit = log.CommitHint,
             Starts = directory.Starts,
-            LastIndex = log.Log.LastIndex,
+            LastIndex = log.LastIndex,
             Memory = memory,
         };
     }

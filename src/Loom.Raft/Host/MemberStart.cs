@@ -3,6 +3,7 @@ using Loom.Raft.Bootstrap;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
+using Loom.Raft.Model;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
 
@@ -44,8 +45,9 @@ internal sealed class MemberStart : IDisposable
             {
                 found = directory.OpenLog();
             }
-            RecoveredCommit = found is null ? 0 : Math.Max(found.CommitHint, found.Log.BaseIndex);
-            peers = new MemberPeers(context, directory, found, events);
+            LogSummary? summary = found?.Summary ?? SummaryOf(directory.Repair?.Log);
+            RecoveredCommit = Math.Max(summary?.CommitHint ?? 0, found?.Log.BaseIndex ?? 0);
+            peers = new MemberPeers(context, directory, summary, events);
             Board = new StatusBoard(directory.Identity.Id, peers.Configuration);
         }
         catch
@@ -85,6 +87,10 @@ internal sealed class MemberStart : IDisposable
     public RunningReplica? Resume(CancellationToken cancellationToken)
     {
         OpenPort();
+        if (directory.Repair is var (damaged, met))
+        {
+            RepairLog(damaged, met, cancellationToken);
+        }
         if (found is not null)
         {
             AskTheOthers(cancellationToken);
@@ -141,6 +147,10 @@ internal sealed class MemberStart : IDisposable
         return null;
     }
 
+    /// <summary>The other end of <see cref="LogSources"/>. Any thread.</summary>
+    public byte[] RespondWithEntries(ReadOnlySpan<byte> request) =>
+        directory.FindEntries(WantedEntries.Decode(request)).Encode();
+
     /// <summary>Closes the directory. Last, when no thread of this member writes in it any more.</summary>
     public void Dispose()
     {
@@ -155,6 +165,42 @@ internal sealed class MemberStart : IDisposable
     {
         found = null;
         return new ReplicaOpening(context, directory, peers, Board, machine).Open(from);
+    }
+
+    /// <summary>Where no configuration of the log has a copy, the options say where the others are.</summary>
+    private LogSummary? SummaryOf(DamagedLog? damaged) =>
+        damaged is null
+            ? null
+            : new(
+                damaged.Configurations is { Count: > 0 } known
+                    ? known
+                    : [new(0, InitialConfiguration.Of(context.Options, Token))],
+                Math.Min(damaged.State.CommitHint, damaged.State.LastIndex),
+                damaged.State.LastIndex
+            );
+
+    /// <summary>Ends with an open log, or with a directory that must not be used.</summary>
+    private void RepairLog(DamagedLog damaged, CorruptionException met, CancellationToken cancellationToken)
+    {
+        damaged.Cover(machine.FindCheckpoint());
+        LogRepair repair = new(context, peers, damaged, met);
+        CorruptionException? lacking = repair.Gather(() => Check(cancellationToken), cancellationToken);
+        if (peers.Formation.Accusation is { } what)
+        {
+            GiveUp(what);
+            return;
+        }
+        if (lacking is null)
+        {
+            directory.RewriteLog(damaged);
+            repair.Report();
+            found = directory.OpenLog();
+        }
+        else
+        {
+            directory.Suspect(directory.MayRejoin ? lacking : throw lacking);
+        }
+        IntroduceAnew(found);
     }
 
     /// <summary>
@@ -196,6 +242,12 @@ internal sealed class MemberStart : IDisposable
         }
         found = null;
         doubted.Log.Dispose();
+        GiveUp(what);
+    }
+
+    /// <summary>Another member remembers more of this directory than it holds.</summary>
+    private void GiveUp(string what)
+    {
         // Written down, for it may take many starts until the others can do without this directory, and each of them
         // raises its counter: an old copy would soon be ahead of what they remember.
         directory.MarkForgotten(what);
@@ -327,7 +379,7 @@ internal sealed class MemberStart : IDisposable
     private void IntroduceAnew(RecoveredLog? made)
     {
         peers.Transport.Dispose();
-        peers = new MemberPeers(context, directory, made, events, peers.Formation.Guide);
+        peers = new MemberPeers(context, directory, made?.Summary, events, peers.Formation.Guide);
         OpenPort();
     }
 }

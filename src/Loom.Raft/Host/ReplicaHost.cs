@@ -1,5 +1,6 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Observers;
 using Loom.Raft.Proposals;
@@ -21,6 +22,10 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     private const int Running = 0;
     private const int Left = 1;
     private const int Abandoned = 2;
+
+    private const string NoSource =
+        "this member needs the state of another one, and no member that responds has it. Start the members that are down. "
+        + "If all run, stop them, and join what their directories have with loom recover";
 
     private readonly long closeLimit;
     private readonly MemberStart start;
@@ -54,6 +59,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         }
         peerRpc = new PeerRpc(() => start.Peers.Transport);
         Rpc = new MemberRpc(Handlers, () => (Board.Status.MemberId, Board.Configuration), peerRpc.CallAsync);
+        _ = Rpc.Handle(LogCopies.Topic, (request, _) => ValueTask.FromResult(start.RespondWithEntries(request.Span)));
         ObserverLevel.Serve(Rpc, () => Feed.Thread.Level);
     }
 
@@ -118,11 +124,17 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         running?.Replica.Lease.Take() is { } lease && Now < lease.Until ? lease : null;
 
     /// <summary>Status with what the connections know.</summary>
-    public override RaftNodeStatus Status() =>
-        start.Peers.Complete(Board.Status, Board.Configuration, running?.Snapshots.Progress) with
+    public override RaftNodeStatus Status()
+    {
+        RaftNodeStatus status = start.Peers.Complete(Board.Status, Board.Configuration, running?.Snapshots.Progress);
+        bool lacksSource = running?.Snapshots.LacksSource == true;
+        return status with
         {
             Observers = Feed.Thread.Observers,
+            LacksSource = lacksSource,
+            Problem = status.Problem ?? (lacksSource ? NoSource : null),
         };
+    }
 
     void IPeerEvents.Received(Message message, int bytes) => Context.Inbox.AddWaiting(new PeerMessage(message), bytes);
 

@@ -22,6 +22,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
     private readonly StatusBoard board = running.Board;
     private readonly MembershipTasks maintenance = new(context, running, new AutopilotTask(context.Options), rpc);
     private readonly SlowHolderLog slowHolders = new(running.Replica.Core, context.Log);
+    private readonly EntryFetcher fetcher = new(context, running);
     private List<ReplicaEvent> spare = [];
     private long statusAt;
     private long dueSince;
@@ -140,6 +141,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         running.History.Tick(at);
         CallCompletion.GiveAll(effects, running.History, at);
         slowHolders.Tick(at, running.Log.LastIndex);
+        fetcher.Tick(at);
         maintenance.Run(at);
     }
 

@@ -54,6 +54,9 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
     /// <summary>What is on its way in, or null.</summary>
     public SnapshotProgress? Progress => fetcher.Progress;
 
+    /// <inheritdoc cref="SourceChoice.IsExhausted"/>
+    public bool LacksSource => fetcher.LacksSource;
+
     public ulong ClusterId { get; }
 
     public void Start() => thread.Start();

@@ -28,6 +28,7 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     private readonly UnflushedRuns unflushed = new();
     private readonly TermRuns terms;
     private readonly EntryTail tail;
+    private readonly LogPatches patches;
     private long commitHint;
     private long appliedIndex;
     private long baseSequence;
@@ -55,7 +56,8 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         this.writer = writer;
         this.segments = segments;
         batches = new BatchQueue(writer, options.BatchBytes);
-        terms = recovered.Terms;
+        terms = recovered.State.Terms;
+        patches = new LogPatches(segments, terms);
         BaseIndex = recovered.State.BaseIndex;
         LastIndex = DurableIndex = recovered.State.LastIndex;
         commitHint = Math.Min(recovered.State.CommitHint, LastIndex);
@@ -94,6 +96,18 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     /// </summary>
     public Exception? Failure { get; private set; }
 
+    /// <inheritdoc cref="LogPatches.Damage"/>
+    public UnreadableEntries? Damage => patches.Damage;
+
+    public long DamagedIndex => Damage?.First ?? 0;
+
+    public void Patch(IReadOnlyList<Entry> copies) =>
+        patches.Add(
+            copies.Where(copy =>
+                copy.Index > BaseIndex && copy.Index <= LastIndex && terms.TermAt(copy.Index) == copy.Term
+            )
+        );
+
     public long TermAt(long index)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(index, BaseIndex);
@@ -114,7 +128,7 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
             return tail.Read(from, to, maxBytes);
         }
         List<Entry> entries = [];
-        segments.Read(from, Math.Min(to, tail.First - 1), ref maxBytes, entries);
+        patches.Read(from, Math.Min(to, tail.First - 1), tail.First - 1, ref maxBytes, entries);
         for (long at = tail.First; maxBytes >= 0 && at <= to && from + entries.Count == at; at++)
         {
             maxBytes -= tail[at].Body.Length;
@@ -304,6 +318,7 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         terms.RestartAt(index, term);
         tail.RestartAt(index + 1);
         segments.RestartAt(index);
+        patches.Keep(index + 1, index);
     }
 
     private void MoveBase(long index, long term)
@@ -316,6 +331,7 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
             tail.DropFirst();
         }
         segments.DropBelow(index);
+        patches.Keep(index + 1, LastIndex);
 #if LOOM_MUTATIONS
         if (Mutations.On("L6-free-before-flush"))
         {
@@ -369,6 +385,7 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         terms.CutFrom(first);
         unflushed.CutFrom(first);
         batches.CutFrom(first);
+        patches.Keep(BaseIndex + 1, first - 1);
         DurableIndex = Math.Min(DurableIndex, first - 1);
         LastIndex = first - 1;
     }

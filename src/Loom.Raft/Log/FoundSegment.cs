@@ -21,15 +21,7 @@ internal readonly record struct FoundSegment(long Sequence, SegmentHeader Header
     )
     {
         List<FoundSegment> found = [];
-        long[] sequences =
-        [
-            .. files
-                .ListFiles(directory)
-                .Select(SegmentHeader.SequenceOf)
-                .Where(s => s is not null)
-                .Select(s => s!.Value)
-                .Order(),
-        ];
+        long[] sequences = SegmentHeader.SequencesIn(files, directory);
         byte[] block = new byte[SegmentHeader.BlockBytes];
         for (int i = 0; i < sequences.Length; i++)
         {

@@ -1,9 +1,11 @@
+using Loom.Raft.Platform;
+
 namespace Loom.Raft.Log;
 
 /// <summary>What is said of a log that is damaged or another member's, and what an operator does about it.</summary>
 internal static class LogDamage
 {
-    /// <summary>There is no such thing as mending a damaged log.</summary>
+    /// <summary>For a log that cannot be repaired.</summary>
     public const string StartOver =
         "Restore a backup (docs/operate/restore.md), or, in a cluster of several members, delete the whole data directory and start again with the same flags: the others fill it.";
 
@@ -12,6 +14,14 @@ internal static class LogDamage
 
     public static CorruptionException At(string directory, long sequence, long offset, string what) =>
         new(SegmentHeader.PathOf(directory, sequence), offset, what, Remedy);
+
+    public static CorruptionException Of(UnreadableException unreadable) =>
+        new(
+            unreadable.Path,
+            unreadable.Offset,
+            $"the disk cannot read it ({unreadable.InnerException!.Message})",
+            Remedy
+        );
 
     public static RaftException Foreign(string path, LogIdentity found, LogIdentity expected) =>
         RaftException.CannotOpen(

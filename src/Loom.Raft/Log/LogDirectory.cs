@@ -40,7 +40,7 @@ internal static class LogDirectory
         RemoveUnfinished(files, directory, start);
 
         // The synced end first, at (0, 0): until it has moved, nothing that follows counts as a log.
-        SyncedEnd.Create(files, directory, identity, default);
+        SyncedEnd.Create(files, directory, identity);
         StreamState state = new(start, ConfigurationCodec.Encode(initial));
         using (SyncedEnd synced = SyncedEnd.Open(files, directory, identity))
         using (SegmentPool pool = new(files, directory, options))

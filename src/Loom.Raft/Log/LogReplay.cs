@@ -22,8 +22,6 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
     /// <summary>Only after the first restatement.</summary>
     public StreamState State => state!;
 
-    public TermRuns Terms { get; private set; } = null!;
-
     public SegmentIndex Index => index;
 
     /// <summary>The segment has begun with a whole restatement.</summary>
@@ -110,21 +108,11 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
 
     private void AcceptMark(in LogMark mark)
     {
-        switch (mark.Kind)
+        State.Accept(in mark);
+        if (mark.Kind == RecordKind.Snapshot)
         {
-            case RecordKind.HardState:
-                State.HardState = mark.HardState;
-                break;
-            case RecordKind.Base:
-                State.MoveBase(mark.Index, mark.Term);
-                Terms.MoveBase(mark.Index, mark.Term);
-                break;
-            default:
-                State.Install(mark.Index, mark.Term, mark.Snapshot!);
-                Terms.RestartAt(mark.Index, mark.Term);
-                index.Clear(mark.Index);
-                available = mark.Index;
-                break;
+            index.Clear(mark.Index);
+            available = mark.Index;
         }
     }
 
@@ -154,7 +142,6 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
         if (state is null)
         {
             state = restated;
-            Terms = new TermRuns(state.BaseIndex, state.BaseTerm);
             available = state.LastIndex;
         }
         else if (!restated.Agrees(state))
@@ -179,9 +166,7 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
         }
         batchLast = entry.Index;
         available = Math.Min(available, entry.Index - 1);
-        Terms.CutFrom(entry.Index);
-        Terms.Append(entry.Index, entry.Term);
-        State.Append(entry.Index, entry.Kind, entry.ClusterTime, body);
+        State.Append(in entry, body);
     }
 
     private CorruptionException Damage(long sequence, long offset, string what) =>

@@ -17,6 +17,9 @@ internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, S
     public void Read(long from, long to, ref long maxBytes, List<Entry> into) =>
         reader.Read(from, to, ref maxBytes, into);
 
+    /// <summary>The last entry that is read from the same place as this one; long.MaxValue: all later ones are.</summary>
+    public long ReachOf(long entry) => index.Find(entry).ReachesTo;
+
     /// <summary>Learns where the log writer put a batch.</summary>
     /// <param name="batch">Flushed.</param>
     /// <param name="isSuperseded">Its entries are of a log that has begun anew since.</param>

@@ -80,6 +80,8 @@ internal sealed class LogWriter : IDisposable
         vouched = end;
     }
 
+    private LogOutline Outline => new(state, checksum);
+
     public void Write(LogBatch batch)
     {
         ThrowIfFailed();
@@ -157,11 +159,11 @@ internal sealed class LogWriter : IDisposable
             vouched = new LogPosition(sequence, offset);
             if (!segmentIsNew)
             {
-                synced.Write(vouched);
+                synced.Write(vouched, Outline);
             }
             else
             {
-                synced.Settle(vouched);
+                synced.Settle(vouched, Outline);
                 segmentIsNew = false;
                 finished?.Dispose();
                 finished = null;
@@ -175,7 +177,7 @@ internal sealed class LogWriter : IDisposable
     }
 
     /// <summary>At open, when nothing had to be written again: everything up to here is flushed.</summary>
-    public void MarkSynced() => synced.Settle(vouched);
+    public void MarkSynced() => synced.Settle(vouched, Outline);
 
     /// <inheritdoc cref="RescueFile.Prepare"/>
     public void PrepareRescue() => rescue.Prepare();
@@ -185,7 +187,11 @@ internal sealed class LogWriter : IDisposable
     {
         try
         {
-            if (failure is null)
+            if (failure is null && vouched == new LogPosition(sequence, offset))
+            {
+                synced.Settle(vouched, Outline with { IsClosed = true });
+            }
+            else if (failure is null)
             {
                 synced.Flush();
             }
@@ -322,12 +328,12 @@ internal sealed class LogWriter : IDisposable
     private void EncodeRestatement(long bytes)
     {
         int start = buffer.Length;
-        (long Index, byte[] Bytes)[] configurations = [.. state.Restated];
+        StoredConfiguration[] configurations = [.. state.Restated];
         EncodeHead(bytes, 1 + configurations.Length);
         Span<byte> record = buffer.Take(RecordCodec.HeadBytes + RecordCodec.RestatementPayloadBytes);
         state.EncodeRestatement(record[RecordCodec.HeadBytes..]);
         checksum = RecordCodec.Seal(record, RecordKind.Restatement, checksum);
-        foreach ((long index, byte[] configuration) in configurations)
+        foreach ((long index, byte[] configuration, _) in configurations)
         {
             record = buffer.Take(RecordCodec.HeadBytes + 8 + configuration.Length);
             BinaryPrimitives.WriteInt64LittleEndian(record[RecordCodec.HeadBytes..], index);
@@ -391,7 +397,7 @@ internal sealed class LogWriter : IDisposable
         Span<byte> record = buffer.Take(RecordCodec.EntryOverheadBytes + entry.Body.Length);
         RecordCodec.WriteEntry(record[RecordCodec.HeadBytes..], in entry);
         checksum = RecordCodec.Seal(record, RecordKind.Entry, checksum);
-        state.Append(in entry);
+        state.Append(in entry, entry.Body.Span);
     }
 
     private void EncodeMark(LogMark mark)
@@ -399,18 +405,7 @@ internal sealed class LogWriter : IDisposable
         Span<byte> record = buffer.Take(RecordCodec.SizeOf(in mark));
         RecordCodec.WriteMark(record[RecordCodec.HeadBytes..], in mark);
         checksum = RecordCodec.Seal(record, mark.Kind, checksum);
-        switch (mark.Kind)
-        {
-            case RecordKind.HardState:
-                state.HardState = mark.HardState;
-                break;
-            case RecordKind.Base:
-                state.MoveBase(mark.Index, mark.Term);
-                break;
-            default:
-                state.Install(mark.Index, mark.Term, mark.Snapshot!);
-                break;
-        }
+        state.Accept(in mark);
     }
 
     private void EndBatch(int start, long bytes)

@@ -24,4 +24,10 @@ internal sealed record RecoveredLog(
     long CommitHint,
     IReadOnlyList<ConfigurationAt> Configurations,
     long LastClusterTime
-);
+)
+{
+    public LogSummary Summary => new(Configurations, CommitHint, Log.LastIndex);
+}
+
+/// <summary>What a member tells its peers of its log.</summary>
+internal sealed record LogSummary(IReadOnlyList<ConfigurationAt> Configurations, long CommitHint, long LastIndex);

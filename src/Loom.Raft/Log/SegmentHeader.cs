@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using Loom.Platform;
+using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 
@@ -44,6 +45,26 @@ internal readonly record struct SegmentHeader(
         )
             ? sequence
             : null;
+
+    /// <summary>The sequences of the segments in a directory, ascending.</summary>
+    public static long[] SequencesIn(IFileSystem files, string directory) =>
+        [.. files.ListFiles(directory).Select(SequenceOf).OfType<long>().Order()];
+
+    /// <summary>
+    /// The checksums that may seed the chain of a segment whose header may be damaged: the stored one, and that of the
+    /// fields. None: the header is intact, and of another cluster or segment.
+    /// </summary>
+    public static uint[] SeedsOf(ReadOnlySpan<byte> block, ulong clusterId, long sequence)
+    {
+        uint stored = BinaryPrimitives.ReadUInt32LittleEndian(block[CheckedBytes..]);
+        uint computed = Crc32C.Continue(0, block[..CheckedBytes]);
+        bool isOurs =
+            BinaryPrimitives.ReadUInt64LittleEndian(block[8..]) == clusterId
+            && BinaryPrimitives.ReadInt64LittleEndian(block[24..]) == sequence;
+        return stored != computed ? [stored, computed]
+            : isOurs ? [stored]
+            : [];
+    }
 
     /// <summary>Fills one block and returns the checksum that seeds the chain.</summary>
     public uint Encode(Span<byte> block)

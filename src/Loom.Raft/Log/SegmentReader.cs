@@ -92,7 +92,10 @@ internal sealed class SegmentReader(IFileSystem files, string directory, Segment
             {
                 Close(open[0].Sequence);
             }
-            found = (sequence, files.Open(SegmentHeader.PathOf(directory, sequence), create: false));
+            string path = SegmentHeader.PathOf(directory, sequence);
+            found = files.FileExists(path)
+                ? (sequence, files.Open(path, create: false))
+                : throw LogDamage.At(directory, sequence, 0, "the segment is missing");
         }
 
         open.Add(found);

@@ -131,7 +131,7 @@ internal sealed class SegmentScan
         return true;
     }
 
-    private static int LeastPayloadBytes(RecordKind kind) =>
+    public static int LeastPayloadBytes(RecordKind kind) =>
         kind switch
         {
             RecordKind.Batch => RecordCodec.BatchPayloadBytes,

@@ -7,7 +7,7 @@ namespace Loom.Raft.Log;
 /// The log of a member that does not run: read as an open would read it, and not changed. The caller has locked the
 /// data directory.
 /// </summary>
-internal sealed class StoredLog : IDisposable
+internal sealed class StoredLog : IStoredLog
 {
     private readonly LogScan scan;
     private readonly SegmentReader reader;
@@ -34,11 +34,6 @@ internal sealed class StoredLog : IDisposable
 
     public StreamState State => scan.Content.State;
 
-    public TermRuns Terms => scan.Content.Terms;
-
-    public IReadOnlyList<SegmentFile> Segments => scan.Segments;
-
-    /// <summary>Ascending, from the one in force at the base to the newest; never empty.</summary>
     public IReadOnlyList<ConfigurationAt> Configurations { get; }
 
     /// <summary>Reads the whole log once. Null for <paramref name="identity"/>: the log says whose it is.</summary>
@@ -46,16 +41,12 @@ internal sealed class StoredLog : IDisposable
     /// <exception cref="RaftException">CannotOpen: the files are another member's, or of a newer format.</exception>
     public static StoredLog Open(IFileSystem files, string directory, LogIdentity? identity)
     {
-        using SyncedEnd synced = SyncedEnd.Open(files, directory, identity);
+        using SyncedEnd synced = SyncedEnd.Open(files, directory, identity, toWrite: false);
         LogIdentity whose = synced.Identity!.Value;
         LogScan scan = LogScan.Read(files, directory, whose, synced.Position, new DurableLogOptions().IndexStrideBytes);
         return new StoredLog(whose, scan, new SegmentReader(files, directory, scan.Content.Index));
     }
 
-    /// <summary>
-    /// The entries from <paramref name="from"/> to <paramref name="to"/>, until <paramref name="maxBytes"/> of bodies are
-    /// exceeded, but at least one.
-    /// </summary>
     public IReadOnlyList<Entry> Read(long from, long to, long maxBytes)
     {
         long firstUnproven = unproven.Length == 0 ? long.MaxValue : unproven[0].Index;

@@ -1,11 +1,20 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 using Loom.Raft.Consensus;
-using Loom.Raft.Model;
-#if LOOM_MUTATIONS
 using Loom.Raft.Diagnostics;
-#endif
+using Loom.Raft.Model;
 
 namespace Loom.Raft.Log;
+
+/// <summary>A configuration as the log stores it.</summary>
+/// <param name="Index">Of its entry.</param>
+/// <param name="Bytes">Of ConfigurationCodec. Empty where only the <see cref="LogOutline"/> names it.</param>
+/// <param name="Hash">Of these bytes.</param>
+internal readonly record struct StoredConfiguration(long Index, byte[] Bytes, ulong Hash)
+{
+    public StoredConfiguration(long index, ReadOnlySpan<byte> bytes)
+        : this(index, bytes.ToArray(), XxHash3.HashToUInt64(bytes)) { }
+}
 
 /// <summary>
 /// What the record stream says up to some point, entries apart: the state that a new segment restates (L6). The log
@@ -14,28 +23,32 @@ namespace Loom.Raft.Log;
 /// </summary>
 internal sealed class StreamState
 {
-    private readonly List<(long Index, byte[] Bytes)> configurations;
+    private readonly List<StoredConfiguration> configurations;
 
     /// <summary>
     /// A log before its first entry. A member whose log begins behind other entries has been in the term of the last
     /// one.
     /// </summary>
     public StreamState(LogStart start, byte[] configuration)
-        : this([(start.Index, configuration)])
+        : this([new(start.Index, configuration)], new TermRuns(start.Index, start.Term))
     {
-        BaseIndex = LastIndex = start.Index;
-        BaseTerm = start.Term;
+        LastIndex = start.Index;
         ClusterTime = start.ClusterTime;
         HardState = new HardState(start.Term, MemberId.None);
     }
 
-    private StreamState(List<(long, byte[])> configurations) => this.configurations = configurations;
+    /// <summary>The first run of the terms is the base.</summary>
+    public StreamState(List<StoredConfiguration> configurations, TermRuns terms) =>
+        (this.configurations, Terms) = (configurations, terms);
 
-    public long BaseIndex { get; private set; }
+    /// <summary>Of the base, and of the entries that this state has seen.</summary>
+    public TermRuns Terms { get; }
 
-    public long BaseTerm { get; private set; }
+    public long BaseIndex => Terms.Runs[0].First;
 
-    public long LastIndex { get; private set; }
+    public long BaseTerm => Terms.Runs[0].Term;
+
+    public long LastIndex { get; set; }
 
     public HardState HardState { get; set; }
 
@@ -44,33 +57,49 @@ internal sealed class StreamState
     /// <summary>
     /// Cluster time at the last index (T5): of its entry, or of the snapshot that the log begins with.
     /// </summary>
-    public long ClusterTime { get; private set; }
+    public long ClusterTime { get; set; }
 
     /// <summary>
     /// Ascending, from the one in force at the base to the newest: truncation may bring back any of them.
     /// </summary>
-    public IReadOnlyList<(long Index, byte[] Bytes)> Configurations => configurations;
+    public IReadOnlyList<StoredConfiguration> Configurations => configurations;
 
-    public void Append(in Entry entry) => Append(entry.Index, entry.Kind, entry.ClusterTime, entry.Body.Span);
-
-    public void Append(long index, EntryKind kind, long clusterTime, ReadOnlySpan<byte> body)
+    /// <summary>An index at or below the last one supersedes the entries from there on.</summary>
+    public void Append(in Entry entry, ReadOnlySpan<byte> body)
     {
-        LastIndex = index;
-        ClusterTime = clusterTime;
-        while (configurations.Count > 1 && configurations[^1].Index >= index)
+        LastIndex = entry.Index;
+        ClusterTime = entry.ClusterTime;
+        Terms.CutFrom(entry.Index);
+        Terms.Append(entry.Index, entry.Term);
+        while (configurations.Count > 1 && configurations[^1].Index >= entry.Index)
         {
             configurations.RemoveAt(configurations.Count - 1);
         }
-        if (kind == EntryKind.Configuration)
+        if (entry.Kind == EntryKind.Configuration)
         {
-            configurations.Add((index, body.ToArray()));
+            configurations.Add(new(entry.Index, body));
+        }
+    }
+
+    public void Accept(in LogMark mark)
+    {
+        switch (mark.Kind)
+        {
+            case RecordKind.HardState:
+                HardState = mark.HardState;
+                break;
+            case RecordKind.Base:
+                MoveBase(mark.Index, mark.Term);
+                break;
+            default:
+                Install(mark.Index, mark.Term, mark.Snapshot!);
+                break;
         }
     }
 
     public void MoveBase(long index, long term)
     {
-        BaseIndex = index;
-        BaseTerm = term;
+        Terms.MoveBase(index, term);
         LastIndex = Math.Max(LastIndex, index);
         while (configurations.Count > 1 && configurations[1].Index <= index)
         {
@@ -79,10 +108,10 @@ internal sealed class StreamState
     }
 
     /// <summary>The log begins anew at a snapshot.</summary>
-    public void Install(long index, long term, SnapshotBase snapshot)
+    private void Install(long index, long term, SnapshotBase snapshot)
     {
-        BaseIndex = LastIndex = index;
-        BaseTerm = term;
+        Terms.RestartAt(index, term);
+        LastIndex = index;
         ClusterTime = snapshot.ClusterTime;
 #if LOOM_MUTATIONS
         if (Mutations.On("S3-base-without-configuration"))
@@ -92,14 +121,12 @@ internal sealed class StreamState
         }
 #endif
         configurations.Clear();
-        configurations.Add((snapshot.ConfigurationIndex, snapshot.Configuration));
+        configurations.Add(new(snapshot.ConfigurationIndex, snapshot.Configuration));
     }
 
     public StreamState Copy() =>
-        new([.. configurations])
+        new([.. configurations], Terms.Copy())
         {
-            BaseIndex = BaseIndex,
-            BaseTerm = BaseTerm,
             LastIndex = LastIndex,
             HardState = HardState,
             CommitHint = CommitHint,
@@ -107,7 +134,10 @@ internal sealed class StreamState
         };
 
     /// <exception cref="RaftException">CannotOpen: a newer version wrote the log.</exception>
-    public IReadOnlyList<ConfigurationAt> DecodeConfigurations()
+    public IReadOnlyList<ConfigurationAt> DecodeConfigurations() => Decode(configurations);
+
+    /// <inheritdoc cref="DecodeConfigurations"/>
+    public static IReadOnlyList<ConfigurationAt> Decode(IEnumerable<StoredConfiguration> configurations)
     {
         try
         {
@@ -135,16 +165,13 @@ internal sealed class StreamState
             && HardState == other.HardState
             && CommitHint == other.CommitHint
             && ClusterTime == other.ClusterTime
-            && configurations.Count == other.configurations.Count
             && configurations
-                .Zip(other.configurations)
-                .All(pair =>
-                    pair.First.Index == pair.Second.Index && pair.First.Bytes.AsSpan().SequenceEqual(pair.Second.Bytes)
-                );
+                .Select(one => (one.Index, one.Hash))
+                .SequenceEqual(other.configurations.Select(one => (one.Index, one.Hash)));
     }
 
     /// <summary>The configurations that a restatement carries.</summary>
-    public IEnumerable<(long Index, byte[] Bytes)> Restated
+    public IEnumerable<StoredConfiguration> Restated
     {
         get
         {
@@ -191,10 +218,12 @@ internal sealed class StreamState
     public static StreamState DecodeRestatement(ReadOnlySpan<byte> payload, out int configurationsToCome)
     {
         configurationsToCome = BinaryPrimitives.ReadInt32LittleEndian(payload[48..]);
-        return new StreamState([])
+        TermRuns terms = new(
+            BinaryPrimitives.ReadInt64LittleEndian(payload),
+            BinaryPrimitives.ReadInt64LittleEndian(payload[8..])
+        );
+        return new StreamState([], terms)
         {
-            BaseIndex = BinaryPrimitives.ReadInt64LittleEndian(payload),
-            BaseTerm = BinaryPrimitives.ReadInt64LittleEndian(payload[8..]),
             LastIndex = BinaryPrimitives.ReadInt64LittleEndian(payload[16..]),
             CommitHint = BinaryPrimitives.ReadInt64LittleEndian(payload[24..]),
             HardState = new HardState(
@@ -206,5 +235,5 @@ internal sealed class StreamState
     }
 
     public void AddRestated(ReadOnlySpan<byte> payload) =>
-        configurations.Add((BinaryPrimitives.ReadInt64LittleEndian(payload), payload[8..].ToArray()));
+        configurations.Add(new(BinaryPrimitives.ReadInt64LittleEndian(payload), payload[8..]));
 }

@@ -10,6 +10,16 @@ internal sealed class TermRuns
 
     public TermRuns(long baseIndex, long baseTerm) => runs.Add((baseIndex, baseTerm));
 
+    /// <summary>Never empty.</summary>
+    public IReadOnlyList<(long First, long Term)> Runs => runs;
+
+    public TermRuns Copy()
+    {
+        TermRuns copy = new(runs[0].First, runs[0].Term);
+        copy.runs.AddRange(runs.Skip(1));
+        return copy;
+    }
+
     public long TermAt(long index) => runs[RunOf(index)].Term;
 
     public void Append(long index, long term)

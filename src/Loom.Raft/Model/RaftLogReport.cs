@@ -26,6 +26,12 @@ internal sealed record RaftLogReport
     /// <summary>The newest configuration.</summary>
     public required Configuration Configuration { get; init; }
 
+    /// <summary>Where the log is damaged, though a start may repair it (L11). Null: it is intact.</summary>
+    public string? Damage { get; init; }
+
+    /// <summary>The newest entry that the damage has taken; 0: none.</summary>
+    public long DamagedIndex { get; init; }
+
     /// <summary>Term of each index from the base to the last; only for these.</summary>
     [JsonIgnore]
     public Func<long, long> TermAt { get; init; } = static _ => 0;

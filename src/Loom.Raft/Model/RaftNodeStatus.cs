@@ -164,6 +164,9 @@ public sealed record RaftNodeStatus
     /// <summary>The snapshot that is on its way to this member, or null.</summary>
     public SnapshotProgress? Snapshot { get; init; }
 
+    /// <summary>This member needs a snapshot, and no member that responds has one to give.</summary>
+    internal bool LacksSource { get; init; }
+
     /// <summary>One row per other member.</summary>
     public IReadOnlyList<PeerStatus> Peers { get; init; } = [];
 }

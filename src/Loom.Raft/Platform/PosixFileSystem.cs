@@ -86,7 +86,7 @@ internal sealed class PosixFileSystem : IFileSystem
             }
             catch (IOException e)
             {
-                throw new IOException($"Cannot read {path} at {offset}: {e.Message}", e);
+                throw new UnreadableException(path, offset, e);
             }
 
             return total;

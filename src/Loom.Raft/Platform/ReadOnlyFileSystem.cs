@@ -60,7 +60,7 @@ internal sealed class ReadOnlyFileSystem : IFileSystem
             }
             catch (IOException e)
             {
-                throw new IOException($"Cannot read {path} at {offset}: {e.Message}", e);
+                throw new UnreadableException(path, offset, e);
             }
             return total;
         }

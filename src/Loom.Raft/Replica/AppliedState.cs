@@ -76,6 +76,22 @@ internal sealed class AppliedState(
         TellApplied(now);
     }
 
+    /// <summary>
+    /// A damaged entry has no copy (L11). If it is applied, a checkpoint takes its place, and members that lack it get a
+    /// snapshot. Otherwise this member cannot go on.
+    /// </summary>
+    public void OnEntryLost(long now, EntriesFetched lost)
+    {
+        if (lost.First <= checkpoints.Index && !exchange.IsQuarantined)
+        {
+            checkpoints.CutDamaged(now, lost.Last);
+        }
+        else if (lost.AllResponded && lost.First > applyQueue.HandedOver)
+        {
+            throw lost.Damage;
+        }
+    }
+
     private void TellApplied(long now)
     {
         reads.OnApplied(applyQueue.Applied);

@@ -53,6 +53,11 @@ internal sealed class ApplyQueue(
                 Math.Min(limit, HandedOver + options.MaxApplyEntries),
                 options.MaxApplyBytes
             );
+            if (entries.Count == 0)
+            {
+                return;
+            }
+
             List<LocalEntry>? local = null;
             for (int i = 0; i < entries.Count; i++)
             {

@@ -59,6 +59,14 @@ internal sealed class Checkpoints(
     public void Replace(in OpenedState installed) =>
         (Index, PreviousIndex) = (installed.CheckpointIndex, installed.PreviousCheckpointIndex);
 
+    /// <summary>Cuts off damaged entries, as far as the newest checkpoint holds them. The one before may be of no use then.</summary>
+    public void CutDamaged(long now, long last)
+    {
+        long limit = Math.Min(last, Index);
+        PreviousIndex = limit > PreviousIndex ? 0 : PreviousIndex;
+        consensus.Step(now, new TruncateLog(limit));
+    }
+
     private void CutLog(long now, long applied)
     {
         core.Peers(peers);

@@ -23,6 +23,12 @@ internal interface IReplicaLog : IRaftLog
     /// <summary>Bytes on disk, for status.</summary>
     long SizeBytes { get; }
 
+    /// <summary>The entry that a read has found damaged, and that has no copy yet (L11). 0: there is none.</summary>
+    long DamagedIndex { get; }
+
+    /// <summary>Takes copies of damaged entries. It ignores those that the log does not hold any more.</summary>
+    void Patch(IReadOnlyList<Entry> copies);
+
     /// <summary>About how many bytes on disk hold the entries behind an index.</summary>
     long BytesAbove(long index);
 

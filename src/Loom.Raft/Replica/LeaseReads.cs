@@ -134,7 +134,8 @@ internal sealed class LeaseReads(
 
         while ((newest?.Index ?? behind) is var known && known < last)
         {
-            foreach (Entry entry in log.Read(known + 1, last, options.MaxApplyBytes))
+            IReadOnlyList<Entry> entries = log.Read(known + 1, last, options.MaxApplyBytes);
+            foreach (Entry entry in entries)
             {
                 bool isCommand = entry.Kind == EntryKind.Command;
                 newest = new PendingEntry(
@@ -147,7 +148,7 @@ internal sealed class LeaseReads(
                 pendingBytes += newest.Payload.Length;
             }
 
-            if (pendingBytes > MaxPendingBatches * options.MaxApplyBytes)
+            if (entries.Count == 0 || pendingBytes > MaxPendingBatches * options.MaxApplyBytes)
             {
                 ForgetPending();
                 skipped = last;

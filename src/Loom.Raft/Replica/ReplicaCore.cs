@@ -225,6 +225,14 @@ internal sealed class ReplicaCore
             case LogBatchCompleted e:
                 OnLogCompleted(now, e);
                 break;
+            case EntriesFetched e:
+                log.Patch(e.Copies);
+                if (log.DamagedIndex == e.First)
+                {
+                    state.OnEntryLost(now, e);
+                }
+
+                break;
             case LogPaused e:
                 status.LogPause = e.Reason;
                 effects.StatusChanged = true;

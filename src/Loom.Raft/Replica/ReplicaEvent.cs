@@ -53,6 +53,20 @@ internal sealed record LogBatchCompleted(long Sequence, Exception? Error) : Repl
 /// </summary>
 internal sealed record LogPaused(string? Reason) : ReplicaEvent;
 
+/// <summary>The logs of the members were searched for entries that this log cannot read (L11).</summary>
+/// <param name="First">The first entry that was asked for.</param>
+/// <param name="Last">The last one.</param>
+/// <param name="Copies">Those that were found.</param>
+/// <param name="AllResponded">No member is left that may have more.</param>
+/// <param name="Damage">What the read has met.</param>
+internal sealed record EntriesFetched(
+    long First,
+    long Last,
+    IReadOnlyList<Entry> Copies,
+    bool AllResponded,
+    CorruptionException Damage
+) : ReplicaEvent;
+
 /// <summary>What was handed out cannot be applied, and waits: for space (S6), or for data (S9). Null: it goes on.</summary>
 internal sealed record ApplyPaused(string? Reason, bool LacksData = false) : ReplicaEvent;
 

@@ -19,7 +19,7 @@ internal sealed class MemberRpc(
 {
     /// <summary>This member serves the topic until the result is disposed of.</summary>
     /// <param name="topic">1 to 64 ASCII characters.</param>
-    /// <param name="response">Gets the request and returns at most 4 MiB. It runs on the thread pool, at most 32 times at
+    /// <param name="response">Gets the request and returns at most 72 MiB. It runs on the thread pool, at most 32 times at
     /// once. Its token fires when the caller's time is over. The caller gets the message of an exception.</param>
     /// <param name="isForObservers">An observer that has this topic too may call it. Its call blocks its thread.</param>
     /// <exception cref="InvalidOperationException">The topic has a handler already.</exception>

@@ -5,7 +5,9 @@ namespace Loom.Raft.Rpc;
 /// <param name="Problem">Continues a sentence that begins with the member's name; null: it responded.</param>
 internal sealed record RpcResponse(ReadOnlyMemory<byte> Bytes, string? Problem = null)
 {
-    public const int MaxBytes = 4 << 20;
+    /// <summary>The largest entry of a log fits, behind 4 MiB of others.</summary>
+    public const int MaxBytes = 72 << 20;
+
     public const int MaxWireBytes = MaxBytes + 8;
     private const int MaxProblemLength = 1000;
 

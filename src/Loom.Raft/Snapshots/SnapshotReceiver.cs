@@ -28,6 +28,7 @@ internal sealed class SnapshotReceiver
     private bool handedOver;
     private bool beginAnew;
     private volatile bool stopping;
+    private volatile bool isExhausted;
 
     public SnapshotReceiver(MemberId self, ISnapshotNeed need, FetchLimits limits, Func<long> now, ILogger log)
     {
@@ -41,6 +42,9 @@ internal sealed class SnapshotReceiver
 
     /// <summary>What is on its way in, or null.</summary>
     public SnapshotProgress? Progress => download.Progress;
+
+    /// <inheritdoc cref="SourceChoice.IsExhausted"/>
+    public bool LacksSource => isExhausted && Progress is null;
 
     /// <summary>The replica needs a state of this index or later; null: none any more.</summary>
     public void Want(long? minIndex)
@@ -99,10 +103,12 @@ internal sealed class SnapshotReceiver
                 DisposeSettled();
                 if (Need() is { } minIndex)
                 {
+                    isExhausted = choice.IsExhausted(now(), need.Candidates());
                     FetchOnce(minIndex);
                 }
                 else
                 {
+                    isExhausted = false;
                     Idle();
                 }
             }
@@ -272,7 +278,7 @@ internal sealed class SnapshotReceiver
         IStateInstallation installation = whole.HandOver();
         lock (gate)
         {
-            handedOver = true;
+            (handedOver, isExhausted) = (true, false);
         }
         download.Drop();
         log.LogInformation(

@@ -64,6 +64,17 @@ internal sealed class SourceChoice(MemberId self)
         return anotherWill || ready.Length == 0 ? null : ready[0].Id;
     }
 
+    /// <summary>For some seconds now, no connected member has a state to give, and none is getting one.</summary>
+    public bool IsExhausted(long now, IReadOnlyList<SourceCandidate> candidates) =>
+        now - since > 5 * Second
+        && candidates
+            .Where(c => c.Id != self && c.Connected)
+            .All(c =>
+                experiences.GetValueOrDefault(c.Id)
+                    is { Refused: RefusalReason.TooOld or RefusalReason.Failed }
+                        or { Refused: RefusalReason.Fetching, Bytes: 0 }
+            );
+
     /// <summary>It said no.</summary>
     public void Refused(long now, MemberId source, SnapshotRefusal refusal)
     {

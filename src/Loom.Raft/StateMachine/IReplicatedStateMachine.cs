@@ -9,7 +9,7 @@ namespace Loom.Raft;
 public interface IReplicatedStateMachine
 {
     /// <summary>
-    /// Called once, before everything else, before any thread of the replica runs. Opens the newest whole checkpoint (a
+    /// Called once, before any thread of the replica runs. Opens the newest whole checkpoint (a
     /// bad one falls back to the one before it) and returns what it holds;
     /// null: the state is empty and the log is replayed from its start. Finishes or discards an installation that a
     /// crash interrupted (<see cref="StateOrigin.LogBase"/>).
@@ -19,6 +19,12 @@ public interface IReplicatedStateMachine
     /// <exception cref="RaftException">Corruption or CannotOpen: it belongs to another cluster or member, or to a newer
     /// version.</exception>
     StateCheckpoint? Open(StateOrigin origin);
+
+    /// <summary>
+    /// The index of the newest intact checkpoint on the disk. It is asked before <see cref="Open"/>, when the log is
+    /// damaged, and must change nothing. The member can do without entries up to there. Default 0: it needs each entry.
+    /// </summary>
+    long FindCheckpoint() => 0;
 
     /// <summary>
     /// Applies a batch of committed entries: decides, installs and publishes all of them before it returns. A pure

@@ -216,6 +216,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         return Records.TryReserve(bytes, largest, out obstacle) && HasDecidingRecords(payloads, out obstacle);
     }
 
+    public long FindCheckpoint() => directory.FindCheckpoint();
+
     public bool LacksData { get; private set; }
 
     /// <summary>An entry cannot wait in the middle. So the values on which its outcome depends are read before (S9).</summary>
@@ -288,7 +290,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
                 Volatile.Write(ref installing, 0)
             )
             {
-                Replaced = Records,
+                Replaced = directory.ReadGivenUp() ?? Records,
             };
         }
         catch

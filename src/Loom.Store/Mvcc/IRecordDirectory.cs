@@ -24,6 +24,12 @@ internal interface IRecordDirectory
     /// version.</exception>
     OpenedRecords Open(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild);
 
+    /// <inheritdoc cref="IReplicatedStateMachine.FindCheckpoint"/>
+    long FindCheckpoint() => 0;
+
+    /// <summary>What is intact of a state that could not be opened, until a snapshot has replaced it. Null: there is none.</summary>
+    IRecordReads? ReadGivenUp() => null;
+
     /// <summary>
     /// The state that was opened here, and every checkpoint of it, is wrong (S5): no <see cref="Open"/> uses one of
     /// them again, only what is installed after this. Durable on return. Any thread.

@@ -25,7 +25,7 @@ internal static class LoomDirectory
                 raft.ClusterId,
                 raft.MemberId
             ).Run();
-            string? obstacle = ProblemOf(raft, checkpoints, out string start);
+            string? obstacle = ProblemOf(directory.Path, raft, checkpoints, out string start);
             return new LoomDirectoryReport
             {
                 Path = directory.Path,
@@ -34,6 +34,9 @@ internal static class LoomDirectory
                 Damage =
                 [
                     .. raft.Faults.Select(exception => exception.Message),
+                    .. raft.Log?.Damage is { } damage
+                        ? [damage + (obstacle is null ? " Start the member: it repairs its log." : "")]
+                        : (string[])[],
                     .. raft.Dispensable,
                     .. checkpoints
                         .Select(checkpoint => checkpoint.Damage ?? checkpoint.DamagedRecords)
@@ -78,7 +81,12 @@ internal static class LoomDirectory
     }
 
     /// <summary>Why no member would start from it; null: it would, from what <paramref name="start"/> says.</summary>
-    private static string? ProblemOf(RaftDirectoryReport raft, List<CheckpointReport> checkpoints, out string start)
+    private static string? ProblemOf(
+        string path,
+        RaftDirectoryReport raft,
+        List<CheckpointReport> checkpoints,
+        out string start
+    )
     {
         start = "";
         if (raft.Faults.Count > 0)
@@ -111,6 +119,11 @@ internal static class LoomDirectory
         CheckpointReport? newest = checkpoints.FirstOrDefault(one =>
             one.Damage is null && (one.IsInstalled ? one.Index == log.BaseIndex : one.Index >= log.BaseIndex)
         );
+        if (log.DamagedIndex > (newest?.Index ?? 0) && log.Configuration.Members.Count == 1)
+        {
+            return $"entry {log.DamagedIndex} is damaged, and a cluster of one has no copy of it. Restore a backup, or see what is left: loom recover {path}";
+        }
+
         if (newest is not null)
         {
             start =

@@ -18,8 +18,15 @@ internal static class LoomRecovery
     /// Reads the data directory of a member that does not run, and applies its log in memory up to the last entry. What
     /// is damaged is in <see cref="LoomSurvivor.Problem"/>.
     /// </summary>
+    /// <param name="path">The directory.</param>
+    /// <param name="beside">Directories of other members. They give the entries and records that are damaged here.</param>
+    /// <param name="cancellationToken">Ends it.</param>
     /// <exception cref="LoomException">CannotOpen: a member runs in it, or it is no data directory.</exception>
-    public static LoomSurvivor Examine(string path, CancellationToken cancellationToken = default)
+    public static LoomSurvivor Examine(
+        string path,
+        IEnumerable<string>? beside = null,
+        CancellationToken cancellationToken = default
+    )
     {
         try
         {
@@ -34,6 +41,7 @@ internal static class LoomRecovery
                 ClusterId = raft.ClusterId,
                 Token = raft.Token,
                 Starts = raft.Starts,
+                Beside = [.. beside ?? []],
                 Written = LastWrite(directory.Path),
                 Problem =
                     raft.Faults.Count == 0
@@ -94,8 +102,8 @@ internal static class LoomRecovery
         {
             _ = RaftRestoration.Check(options.ToRaft());
             using RaftDirectory directory = RaftDirectory.OpenForReading(best.Path);
-            using LoomStateMachine machine = MachineOf(directory);
-            using RaftReplay replay = directory.Replay(machine);
+            using LoomStateMachine machine = new(new KeyIndex(), RecordsOf(best));
+            using RaftReplay replay = directory.Replay(machine, best.Beside);
             RequireSame(best, replay);
             LoomBackupKeys? keys = BackupSettings.Keys(options);
             LoomBackupReport? saved = File.Exists(backup) ? LoomBackup.Verify(backup, keys, cancellationToken) : null;
@@ -186,8 +194,9 @@ internal static class LoomRecovery
         CancellationToken cancellationToken
     )
     {
-        using LoomStateMachine machine = MachineOf(directory);
-        using RaftReplay replay = directory.Replay(machine);
+        StoredRecordDirectory records = RecordsOf(found);
+        using LoomStateMachine machine = new(new KeyIndex(), records);
+        using RaftReplay replay = directory.Replay(machine, found.Beside);
         replay.ApplyTo(replay.CommittedIndex, cancellationToken);
         long committed = machine.Revision;
         replay.ApplyTo(replay.LastIndex, cancellationToken);
@@ -197,7 +206,8 @@ internal static class LoomRecovery
             ClusterId = replay.ClusterId,
             Configuration = replay.Configuration,
             KnowsMembers = replay.LeftOut is null,
-            Problem = found.Problem ?? (replay.LeftOut is { } why ? $"Not all of it can be used: {why}." : null),
+            IsJoined = records.IsJoined || replay.HasCopies,
+            Problem = found.Problem ?? ProblemOf(replay),
             LastTerm = replay.AppliedTerm,
             LastIndex = replay.AppliedIndex,
             Revision = machine.Revision,
@@ -207,8 +217,17 @@ internal static class LoomRecovery
         };
     }
 
-    private static LoomStateMachine MachineOf(RaftDirectory directory) =>
-        new(new KeyIndex(), new StoredRecordDirectory(Path.Combine(directory.Path, "records")));
+    private static string? ProblemOf(RaftReplay replay) =>
+        replay.LeftOut is { } why ? $"Not all of it can be used: {why}."
+        : replay.LostIndex is { } lost
+            ? $"Entry {lost} of its log is damaged, and none of these directories has a copy."
+        : null;
+
+    private static StoredRecordDirectory RecordsOf(LoomSurvivor survivor) =>
+        new(
+            Path.Combine(survivor.Path, "records"),
+            [.. survivor.Beside.Select(other => Path.Combine(other, "records"))]
+        );
 
     /// <summary>
     /// Two clusters may be made of two directories by mistake. The members' places in their configuration tell the epochs

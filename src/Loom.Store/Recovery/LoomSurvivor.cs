@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Loom.Raft;
 
 namespace Loom.Store;
@@ -62,6 +63,13 @@ internal sealed record LoomSurvivor
 
     /// <summary>Why the directory is not chosen unless the operator accepts that; null: it is in order.</summary>
     public string? Problem { get; init; }
+
+    /// <summary>Its state needs parts of other directories, or of what it has given up. Its member may not start with it.</summary>
+    public bool IsJoined { get; init; }
+
+    /// <summary>The other directories that were examined with it, on the same machine.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<string> Beside { get; init; } = [];
 
     /// <summary>Whether there is a state to begin from.</summary>
     public bool HasState => Configuration is not null;

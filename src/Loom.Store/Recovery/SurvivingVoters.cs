@@ -10,12 +10,14 @@ internal sealed class SurvivingVoters
 {
     private readonly Configuration[] known;
     private readonly MemberId[] sound;
+    private readonly MemberId[] starting;
 
     /// <param name="best">The directory from which a new cluster would begin.</param>
     /// <param name="ranked">All that have a state, the one that holds most first.</param>
     public SurvivingVoters(LoomSurvivor best, LoomSurvivor[] ranked)
     {
         sound = [.. ranked.Where(one => one.Problem is null).Select(one => one.Member)];
+        starting = [.. ranked.Where(one => one is { Problem: null, IsJoined: false }).Select(one => one.Member)];
 
         // A damaged directory that holds more may tell of later voters. A damaged log tells of none: then the next
         // directory does.
@@ -32,7 +34,7 @@ internal sealed class SurvivingVoters
         known.Length > 0
         && FurtherLosses.CanCommit(
             known[^1],
-            [.. known[^1].Members.Select(m => m.Id).Union(known[^1].OutgoingVoters).Except(sound)]
+            [.. known[^1].Members.Select(m => m.Id).Union(known[^1].OutgoingVoters).Except(starting)]
         );
 
     /// <summary>

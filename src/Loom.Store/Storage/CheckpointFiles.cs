@@ -52,6 +52,24 @@ internal sealed class CheckpointFiles(string directory)
     /// <inheritdoc cref="Read(CheckpointName)"/>
     public CheckpointFile ReadInstalled(long index) => Read(index, PathOfInstalled(index));
 
+    /// <summary>The newest checkpoint whose file is intact, and that may be used. Null: there is none.</summary>
+    public CheckpointFile? FindNewest()
+    {
+        foreach (CheckpointName name in System.IO.Directory.Exists(directory) && !IsCondemned ? List() : [])
+        {
+            try
+            {
+                return Read(name);
+            }
+            catch (Exception e) when (e is CheckpointDamagedException or IOException && OpenProblem.Of(e) is null)
+            {
+                // An open names the damage.
+            }
+        }
+
+        return null;
+    }
+
     private CheckpointFile Read(long index, string path)
     {
         Step("read");

@@ -24,6 +24,11 @@ internal sealed class GivenUpRecords(CheckpointFiles files, RecordGenerations ge
 
         string moving = kept + ".tmp";
         Posix.CreatePrivateDirectory(moving);
+        if (files.IsCondemned)
+        {
+            new CheckpointFiles(moving).Condemn();
+        }
+
         foreach (
             string from in (string[])
                 [
@@ -40,6 +45,9 @@ internal sealed class GivenUpRecords(CheckpointFiles files, RecordGenerations ge
         Directory.Move(moving, kept);
         files.Flush();
     }
+
+    /// <summary>It may have the only copy of a value that the snapshot has lost (S9). Null: nothing is kept.</summary>
+    public RecordSalvage? Read() => Directory.Exists(kept) ? new([kept]) : null;
 
     /// <summary>There is a state in its place.</summary>
     public void Delete()

@@ -129,6 +129,10 @@ internal sealed class RecordDirectory : IRecordDirectory
         );
     }
 
+    public long FindCheckpoint() => Files.FindNewest()?.Index ?? 0;
+
+    public IRecordReads? ReadGivenUp() => givenUp.Read();
+
     public void Condemn() => Files.Condemn();
 
     /// <summary>

@@ -9,6 +9,7 @@ namespace Loom.Store.Storage;
 internal sealed class RecordLoad
 {
     private readonly HintFiles hints;
+    private readonly Action<IRecordRebuild, RecordAddresses>? addMissing;
     private string? firstDamage;
     private bool hasUsedHints;
 
@@ -16,9 +17,17 @@ internal sealed class RecordLoad
     /// <param name="checkpoint">What is opened.</param>
     /// <param name="name">Its file.</param>
     /// <param name="rebuild">Makes what sees every record. It may be called twice.</param>
+    /// <param name="addMissing">Shows the rebuild further records, after those that were found.</param>
     /// <exception cref="LoomException">Corruption: the files are not what the checkpoint was taken of.</exception>
-    public RecordLoad(string directory, CheckpointFile checkpoint, string name, Func<IRecordRebuild> rebuild)
+    public RecordLoad(
+        string directory,
+        CheckpointFile checkpoint,
+        string name,
+        Func<IRecordRebuild> rebuild,
+        Action<IRecordRebuild, RecordAddresses>? addMissing = null
+    )
     {
+        this.addMissing = addMissing;
         hints = new(directory, checkpoint.SegmentBytes);
         Scan = new(Path.Combine(directory, FasterRecordStore.FileName), checkpoint.PageBytes, checkpoint.SegmentBytes);
         Extent = LogExtent.Of(name, checkpoint);
@@ -88,6 +97,7 @@ internal sealed class RecordLoad
             hints.Read(Extent.Begin, Extent.End, VisitHint, ReadRecords);
         }
 
+        addMissing?.Invoke(rebuild, addresses);
         Finish(rebuild);
         return addresses;
 

@@ -1,46 +1,47 @@
 using Loom.Raft;
 using Loom.Store.Mvcc;
+using Loom.Store.State;
 
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// The records of a member that does not run: the newest checkpoint that is whole, else the one before it, as an open
-/// would choose. Nothing in the directory changes.
+/// The records of a member that does not run. It opens what the member would open. Where that is nothing, it joins a
+/// checkpoint with the intact records of all directories (S9). Nothing in a directory changes.
 /// </summary>
 /// <param name="path">The records directory.</param>
-internal sealed class StoredRecordDirectory(string path) : IRecordDirectory
+/// <param name="others">Those of other members of its cluster.</param>
+internal sealed class StoredRecordDirectory(string path, IReadOnlyList<string> others) : IRecordDirectory
 {
-    private readonly CheckpointFiles files = new(path);
+    private readonly RecordSalvage copies = new(others.Prepend(path).SelectMany(WithGivenUp));
+    private readonly List<string> damage = [];
+
+    /// <summary>The member would not start with the state that was opened.</summary>
+    public bool IsJoined { get; private set; }
 
     public OpenedRecords Open(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild)
     {
-        List<string> damage = [];
-        foreach ((string name, Func<CheckpointFile> read) in Candidates(origin.LogBase))
+        // Without a log, only a state of its own says what the member held.
+        bool hasLog = origin.LogLast < long.MaxValue;
+        OpenedRecords empty = new(new StoredRecords(null, copies), State: null, PreviousIndex: 0);
+        damage.Clear();
+        IsJoined = false;
+        if ((TryOpen(path, origin, rebuild) ?? (hasLog && origin.LogBase == 0 ? empty : null)) is { } own)
         {
-            try
-            {
-                CheckpointFile file = read();
-                RequireOurs(name, file, origin);
-                return new OpenedRecords(
-                    new StoredRecords(
-                        new(RecordGenerations.PathOf(path, file.Generation), file, name, () => rebuild(file.Stored))
-                    ),
-                    file.Stored,
-                    PreviousIndex: 0
-                );
-            }
-            catch (Exception e) when (e is LoomException or IOException)
-            {
-                damage.Add(e.Message);
-            }
+            return own;
         }
 
-        // A log that begins at its first entry leads to the whole state.
-        return origin.LogBase == 0
-            ? new OpenedRecords(new StoredRecords(null), State: null, PreviousIndex: 0)
-            : throw new SnapshotNeededException(
-                origin.LogBase,
-                damage.Count == 0 ? $"{path} holds no checkpoint" : string.Join(" ", damage)
+        IsJoined = true;
+        return WithGivenUp(path)
+            .Concat(hasLog ? others.SelectMany(WithGivenUp) : [])
+            .Select(directory => TryOpen(directory, origin, rebuild))
+            .FirstOrDefault(opened => opened is not null)
+            ?? (
+                origin.LogBase == 0
+                    ? empty
+                    : throw new SnapshotNeededException(
+                        origin.LogBase,
+                        damage.Count == 0 ? $"{path} holds no checkpoint" : string.Join(" ", damage.Distinct())
+                    )
             );
     }
 
@@ -48,12 +49,14 @@ internal sealed class StoredRecordDirectory(string path) : IRecordDirectory
 
     public IRecordInstallation BeginInstall() => throw OnlyRead();
 
+    private static string[] WithGivenUp(string directory) => [directory, Path.Combine(directory, GivenUpRecords.Name)];
+
     /// <summary>
     /// Newest first. Behind them the state with which the log began, if the member stopped before it was put in force.
     /// </summary>
-    private IEnumerable<(string Name, Func<CheckpointFile> Read)> Candidates(long logBase)
+    private static IEnumerable<(string Name, Func<CheckpointFile> Read)> Candidates(CheckpointFiles files, long logBase)
     {
-        if (!Directory.Exists(path))
+        if (!Directory.Exists(files.Directory))
         {
             yield break;
         }
@@ -69,10 +72,40 @@ internal sealed class StoredRecordDirectory(string path) : IRecordDirectory
         }
     }
 
-    private static void RequireOurs(string name, CheckpointFile file, StateOrigin origin)
+    private OpenedRecords? TryOpen(string directory, StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild)
+    {
+        foreach ((string name, Func<CheckpointFile> read) in Candidates(new(directory), origin.LogBase))
+        {
+            try
+            {
+                CheckpointFile file = read();
+                RequireUsable(name, file, origin, isOwn: WithGivenUp(path).Contains(directory));
+                MachineState state = StateHeader.Decode(file.Stored.State.Span).State;
+                RecordLoad load = new(
+                    RecordGenerations.PathOf(directory, file.Generation),
+                    file,
+                    name,
+                    () => rebuild(file.Stored),
+                    IsJoined ? (rebuilding, found) => copies.AddMissing(state, rebuilding, found) : null
+                );
+                return new OpenedRecords(new StoredRecords(load, copies), file.Stored, PreviousIndex: 0);
+            }
+            catch (Exception e) when (e is LoomException or IOException)
+            {
+                damage.Add(e.Message);
+            }
+        }
+
+        return null;
+    }
+
+    private static void RequireUsable(string name, CheckpointFile file, StateOrigin origin, bool isOwn)
     {
         // A state that was restored belongs to no cluster until the first checkpoint.
-        if (file.Member != origin.Member || (file.ClusterId != origin.ClusterId && file.ClusterId != 0))
+        bool isUsable = isOwn
+            ? file.Member == origin.Member && (file.ClusterId == origin.ClusterId || file.ClusterId == 0)
+            : file.ClusterId == origin.ClusterId && file.Index <= origin.LogLast;
+        if (!isUsable)
         {
             throw new CheckpointDamagedException(name, 16, "it belongs to another member or cluster");
         }

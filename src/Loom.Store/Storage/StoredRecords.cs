@@ -7,7 +7,8 @@ namespace Loom.Store.Storage;
 /// appended stays in memory: it is as much as the log holds behind the checkpoint. One thread.
 /// </summary>
 /// <param name="load">The records; null: it begins empty.</param>
-internal sealed class StoredRecords(RecordLoad? load) : IRecordStore
+/// <param name="copies">Gives the records that are damaged here.</param>
+internal sealed class StoredRecords(RecordLoad? load, RecordSalvage copies) : IRecordStore
 {
     // Most records are shorter, so one read is enough.
     private const int UsualBytes = 4096;
@@ -39,8 +40,21 @@ internal sealed class StoredRecords(RecordLoad? load) : IRecordStore
 
     public void Dispose() { }
 
-    /// <summary>Of a damaged record it gives the stub. Empty: it is not there.</summary>
+    /// <summary>Of a damaged record without a copy it gives the stub. Empty: it is not there.</summary>
     private ReadOnlyMemory<byte> Read(RecordKey key)
+    {
+        ReadOnlyMemory<byte> own = ReadOwn(key);
+        if (!own.IsEmpty && !RecordStub.Is(own.Span))
+        {
+            return own;
+        }
+
+        // The index names only records that the sums of the checkpoint have verified.
+        ReadOnlyMemory<byte> copy = copies.Find(key);
+        return own.IsEmpty || (!copy.IsEmpty && RecordStub.Fits(own.Span, key, copy.Span)) ? copy : own;
+    }
+
+    private ReadOnlyMemory<byte> ReadOwn(RecordKey key)
     {
         if (load?.Addresses.Find(key) is not (> 0 and long address))
         {

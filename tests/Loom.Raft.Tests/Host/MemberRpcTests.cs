@@ -52,8 +52,11 @@ public sealed class MemberRpcTests
 
         Assert.That(Text(await CallAsync("throws", [])), Is.EqualTo("west failed to answer: no disk."));
         Assert.That(Text(await CallAsync("gone", [])), Does.StartWith("west does not answer 'gone'"));
-        Assert.That((await CallAsync("size", BitConverter.GetBytes(1 << 20))).Bytes.Length, Is.EqualTo(1 << 20));
-        Assert.That(Text(await CallAsync("size", BitConverter.GetBytes((1 << 20) + 1))), Does.Contain("at most"));
+        Assert.That((await CallAsync("size", BitConverter.GetBytes(13 << 20))).Bytes.Length, Is.EqualTo(13 << 20));
+        Assert.That(
+            Text(await CallAsync("size", BitConverter.GetBytes(RpcResponse.MaxBytes + 1))),
+            Does.Contain("at most")
+        );
         Assert.That(Text(await CallAsync("name", new byte[64 * 1024])), Has.Length.EqualTo(4 + (64 * 1024)));
         Assert.That(
             Text(await CallAsync("hangs", [], TimeSpan.FromMilliseconds(50))),

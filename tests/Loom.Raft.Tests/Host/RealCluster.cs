@@ -111,7 +111,10 @@ internal sealed class RealCluster : IAsyncDisposable
             },
             machine
         );
-        running[name] = (node, machine);
+        lock (running)
+        {
+            running[name] = (node, machine);
+        }
         return node;
     }
 

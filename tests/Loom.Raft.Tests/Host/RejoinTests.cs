@@ -178,10 +178,9 @@ public sealed class RejoinTests
         Assert.That(Directory.Exists(cluster.DirectoryOf(victim) + ".damaged-1"));
     }
 
-    [TestCase("raft/synced", Category = Tier.Slow)]
+    [TestCase("raft/synced")]
     [TestCase("cluster", Category = Tier.Slow)]
     [TestCase("starts", Category = Tier.Slow)]
-    [TestCase("raft/0*")]
     public async Task A_damaged_directory_is_put_aside(string pattern)
     {
         await using RealCluster cluster = await Written(RealCluster.OfThree());

@@ -55,6 +55,10 @@ internal sealed class MemoryReplicaLog : IReplicaLog
 
     public long TermAt(long index) => index == BaseIndex ? current.BaseTerm : current[index].Term;
 
+    public long DamagedIndex => 0;
+
+    public void Patch(IReadOnlyList<Entry> copies) { }
+
     public long BytesAbove(long index)
     {
         Assert.That(index, Is.GreaterThanOrEqualTo(BaseIndex));

@@ -394,6 +394,14 @@ internal sealed class ClusterChecker(Scheduler scheduler, double fastestClock, l
         while (from <= to)
         {
             IReadOnlyList<Entry> read = log.Read(from, to, 1 << 20);
+            if (read.Count == 0)
+            {
+                throw new SimulationFailure(
+                    "unreadable-entry",
+                    $"entry {from} is damaged, though it was just written or opened"
+                );
+            }
+
             foreach (Entry entry in read)
             {
                 yield return entry;

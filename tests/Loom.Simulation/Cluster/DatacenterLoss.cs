@@ -17,7 +17,11 @@ internal sealed class DatacenterLoss(SimCluster cluster)
         SimMember[] survivors = [.. cluster.Members.Where(m => m.Place.Datacenter != lost)];
 
         // A survivor with a damaged or emptied disk is a second fault.
-        if (!cluster.Checker.Datacenters.IsPromised || survivors.Any(m => m.IsSpoiled || m.IsSeeking))
+        if (
+            !cluster.Checker.Datacenters.IsPromised
+            || cluster.Swarm.DamageEntriesEvery > 0
+            || survivors.Any(m => m.IsSpoiled || m.IsSeeking)
+        )
         {
             return;
         }

@@ -37,6 +37,7 @@ internal sealed class MemberProcess
     private bool stepScheduled;
     private bool batchOut;
     private bool applying;
+    private bool fetching;
     private bool preparing;
     private bool paused;
     private ApplyPaused? pause;
@@ -345,6 +346,7 @@ internal sealed class MemberProcess
             Snapshots.Want(replica.WantedSnapshot);
         }
 
+        FetchSoon();
         ApplySoon();
         Core.MayVote = member.MayVote && Core.Configuration.Find(member.Id) is not { Incarnation: 0 };
         RememberPeers();
@@ -358,6 +360,21 @@ internal sealed class MemberProcess
 
         Wake(effects.NextWake);
         Answer(effects, atOnce: false);
+    }
+
+    private void FetchSoon()
+    {
+        if (Log.Damage is not { } damage || fetching)
+        {
+            return;
+        }
+
+        fetching = true;
+        After(random.Tail(cluster.Swarm.Heartbeat), () =>
+        {
+            fetching = false;
+            Post(new EntryDamage(cluster).Fetch(member, damage));
+        });
     }
 
     /// <summary>What the host keeps of what the core knows of the others (E1).</summary>

@@ -25,6 +25,7 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         Repeat("wipe", swarm.WipeEvery, Wipe);
         Repeat("damage", swarm.DamageEvery, Damage);
         Repeat("damaged records", swarm.DamageRecordsEvery, new RecordDamage(cluster).Happen);
+        Repeat("damaged entries", swarm.DamageEntriesEvery, new EntryDamage(cluster).Happen);
         Repeat("old copy", swarm.OldCopyEvery, RestoreOldCopy);
         Repeat("transfer", swarm.TransferEvery, Transfer);
         Repeat("reset", swarm.ResetEvery, own =>

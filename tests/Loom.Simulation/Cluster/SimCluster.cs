@@ -73,6 +73,14 @@ internal sealed class Coverage
 
     public long RecordsDamaged { get; set; }
 
+    public long EntriesDamaged { get; set; }
+
+    public long LogsRepaired { get; set; }
+
+    public long EntriesCopied { get; set; }
+
+    public long EntriesPatched { get; set; }
+
     public long Repaired { get; set; }
 
     /// <summary>Values that a snapshot lacked, and its receiver too.</summary>
@@ -149,6 +157,10 @@ internal sealed class Coverage
         Finished += other.Finished;
         StatesLost += other.StatesLost;
         RecordsDamaged += other.RecordsDamaged;
+        EntriesDamaged += other.EntriesDamaged;
+        LogsRepaired += other.LogsRepaired;
+        EntriesCopied += other.EntriesCopied;
+        EntriesPatched += other.EntriesPatched;
         Repaired += other.Repaired;
         Stubs += other.Stubs;
         DataPauses += other.DataPauses;

@@ -117,6 +117,9 @@ internal sealed class SimMember : IMemberView, ISimReplica
     /// </summary>
     public bool HasLostState { get; private set; }
 
+    /// <summary>It waits for copies of its damaged entries, and gives those that it has (L11).</summary>
+    public bool IsRepairing { get; private set; }
+
     /// <summary>Its next start finds no usable checkpoint, if it may lose them all.</summary>
     public bool LosesState { get; set; }
 
@@ -203,6 +206,11 @@ internal sealed class SimMember : IMemberView, ISimReplica
         {
             recovered = Open();
         }
+        catch (CorruptionException) when (Cluster.Swarm.DamageEntriesEvery > 0)
+        {
+            Repair();
+            return;
+        }
         catch (CorruptionException damage)
         {
             if (!IsSpoiled)
@@ -286,6 +294,28 @@ internal sealed class SimMember : IMemberView, ISimReplica
         Cluster.Checker.ObserveOpen(Number, recovered.HardState);
         process.Start();
         Cluster.MemberStarted(this);
+    }
+
+    private void Repair()
+    {
+        IsRepairing = true;
+        if (new EntryDamage(Cluster).TryRepair(this, random.Next(), out bool mustRejoin))
+        {
+            IsRepairing = false;
+            long logBase = OutlinedEnd.Read(Disk, SimCluster.LogDirectory, Identity)!.Outline.BaseIndex;
+            HasLostState |= logBase > Records.Whole.DefaultIfEmpty().Max();
+            Start();
+        }
+        else if (mustRejoin)
+        {
+            IsRepairing = false;
+            Wipe(pastTheGate: false);
+            Start();
+        }
+        else
+        {
+            Cluster.Scheduler.After(5 * Cluster.Swarm.Heartbeat, Start);
+        }
     }
 
     /// <summary>A state of another member took the place of what it had.</summary>

@@ -116,6 +116,9 @@ internal sealed record Swarm
     /// </summary>
     public double HuntLeaders { get; init; }
 
+    /// <summary>Mean time between damage to the logs of all members; 0: there is none.</summary>
+    public long DamageEntriesEvery { get; init; }
+
     public double DamagedProposals { get; init; }
 
     /// <summary>Applied entries from checkpoint to checkpoint.</summary>
@@ -210,7 +213,12 @@ internal sealed record Swarm
         if (seed >= FirstWithDamagedRecords)
         {
             swarm = leases.Chance(0.25) ? swarm.WithReadLeases(leases) : swarm;
-            return seed % 10 is 1 or 2 or 4 or 5 or 7 ? swarm.WithDamagedRecords(random.Split("records")) : swarm;
+            return (seed % 10) switch
+            {
+                1 or 4 or 5 => swarm.WithDamagedRecords(random.Split("records")),
+                2 or 7 => swarm.WithDamagedEntries(random.Split("entries")),
+                _ => swarm,
+            };
         }
 
         swarm = leases.Chance(0.5) ? swarm.Calmer() : swarm;
@@ -244,6 +252,17 @@ internal sealed record Swarm
             DamageEvery = 0,
             OldCopyEvery = 0,
             LostState = 0,
+        };
+
+    /// <summary>Small segments, so that entries are old soon. No other fault takes a disk or a state.</summary>
+    private Swarm WithDamagedEntries(SimRandom random) =>
+        WithDamagedRecords(random) with
+        {
+            DamageRecordsEvery = 0,
+            DamageEntriesEvery = random.Between(1, 8) * ElectionTimeout,
+            CheckpointEntries = CheckpointEntries,
+            SegmentBytes = 64 * 1024,
+            BadCheckpoint = 0,
         };
 
     /// <summary>Beside other faults, a cluster seldom has leases out. So half of the seeds have few of them.</summary>

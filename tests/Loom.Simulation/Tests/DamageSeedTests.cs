@@ -4,7 +4,7 @@ using NUnit.Framework;
 
 namespace Loom.Simulation.Tests;
 
-/// <summary>Seeds with damaged records. The test also fails if too little has happened to them.</summary>
+/// <summary>Seeds with damaged records or logs. The test also fails if too little has happened to them.</summary>
 internal sealed class DamageSeedTests
 {
     [Test]
@@ -25,6 +25,8 @@ internal sealed class DamageSeedTests
         Assert.Multiple(() =>
         {
             Assert.That(seen.Repaired, Is.GreaterThan(10 * reports.Length), "repaired records");
+            Assert.That(seen.EntriesCopied, Is.Positive, "entries that a start took from other logs");
+            Assert.That(seen.EntriesPatched, Is.Positive, "entries that a running member took");
             Assert.That(seen.Stubs, Is.Positive, "values that a snapshot lacked");
             Assert.That(seen.DataPauses, Is.Positive, "entries that waited for a value");
         });

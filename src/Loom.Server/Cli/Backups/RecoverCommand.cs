@@ -121,12 +121,12 @@ internal sealed class RecoverCommand
 
     /// <summary>Those of this machine first: of two that are equal the first one is chosen.</summary>
     private static List<LoomSurvivor> Read(
-        IEnumerable<string> directories,
+        string[] directories,
         IEnumerable<string> reports,
         CancellationToken cancellationToken
     ) =>
         [
-            .. directories.Select(path => LoomRecovery.Examine(path, cancellationToken)),
+            .. directories.Select(path => LoomRecovery.Examine(path, directories.Except([path]), cancellationToken)),
             .. reports.SelectMany(SurvivorJson.Read),
         ];
 

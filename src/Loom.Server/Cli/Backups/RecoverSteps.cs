@@ -20,13 +20,21 @@ internal sealed record RecoverSteps(
     bool IsLocal
 )
 {
-    private const string Accept = "accept a damaged directory with --accept-risk REASON";
+    private const string Join =
+        "copy the directories of the other members to this machine, and name them too: loom recover joins what they have";
+
+    /// <summary>Only what has not been tried.</summary>
+    private string Accept =>
+        !string.IsNullOrWhiteSpace(AcceptedRisk) || !Survivors.Any(one => one.HasState) ? Join
+        : Reports.Any() || Survivors.Count == 1
+            ? $"{Join}. Without them, accept a damaged directory with --accept-risk REASON"
+        : "accept a damaged directory with --accept-risk REASON";
 
     /// <summary>What to do next.</summary>
     public string Next =>
         Plan.Obstacle switch
         {
-            LoomRecoveryObstacle.NoDirectory => $"Restore a backup, or {Accept}",
+            LoomRecoveryObstacle.NoDirectory => $"Restore a backup (loom backup restore), or {Accept}",
             _ when Plan.HasQuorum => "Next, start these members",
             LoomRecoveryObstacle.OpenVoters => $"{Unseen}. Next, {Look}",
             _ when IsLocal => $"Next: loom recover {string.Join(' ', Paths)}{Given} --data-dir NEW",
@@ -68,7 +76,7 @@ internal sealed record RecoverSteps(
         {
             LoomRecoveryObstacle.NoDirectory => Refuse(
                 $"no directory is in order. {Survivors[0].Path}: {Survivors[0].Problem}",
-                $"restore a backup, or {Accept}"
+                $"restore a backup (loom backup restore), or {Accept}"
             ),
             LoomRecoveryObstacle.QuorumLeft => Refuse(
                 $"{RecoverText.Sound(Survivors)} can go on alone: a quorum of the cluster is left",

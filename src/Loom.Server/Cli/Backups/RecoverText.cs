@@ -51,7 +51,10 @@ internal static class RecoverText
     /// <summary>Members of which a directory is there that is in order.</summary>
     public static string Sound(IEnumerable<LoomSurvivor> survivors) =>
         Join(
-            survivors.Where(one => one is { HasState: true, Problem: null }).Select(one => one.Name).Distinct(),
+            survivors
+                .Where(one => one is { HasState: true, Problem: null, IsJoined: false })
+                .Select(one => one.Name)
+                .Distinct(),
             "no member"
         );
 
@@ -69,6 +72,11 @@ internal static class RecoverText
                 )
             );
             data.Fact("state", $"revision {survivor.Revision}, {survivor.Keys} keys, epoch {survivor.Epoch}");
+        }
+
+        if (survivor is { IsJoined: true, HasState: true })
+        {
+            data.Fact("joined", "what is damaged here was taken from the other directories, or from records/given-up");
         }
 
         if (survivor.Problem is { } problem)

@@ -1,0 +1,82 @@
+using Loom.Raft.Diagnostics;
+using Loom.Raft.Log;
+using Loom.Raft.Platform;
+using Loom.Raft.Replica;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Raft.Host;
+
+/// <summary>
+/// Fetches the entries that the log of a running member cannot read (L11): from what is intact in its own files, then
+/// from the others. One fetch runs at a time, on a thread of its own.
+/// </summary>
+internal sealed class EntryFetcher(HostContext context, RunningReplica running)
+{
+    private const long RetryInterval = 1_000_000_000;
+
+    private readonly LogThrottle line = new();
+
+    // Not before this time, in ns. While a fetch runs, it is long.MaxValue.
+    private long nextAt;
+
+    /// <summary>On the loop, after each step.</summary>
+    public void Tick(long now)
+    {
+        if (running.Log.Damage is not { } damage || now < Volatile.Read(ref nextAt))
+        {
+            return;
+        }
+
+        nextAt = long.MaxValue;
+        MemberId self = running.Directory.Identity.Id;
+        MemberId[] others =
+        [
+            .. running.Board.Configuration.Members.Select(member => member.Id).Where(id => id != self),
+        ];
+        context.NewThread("loom log repair", () => Fetch(damage, others)).UnsafeStart();
+    }
+
+    /// <summary>A full response may lack the first entry, which the read waits for. Null: the source did not respond.</summary>
+    private static List<Entry>? Ask(UnreadableEntries damage, Func<WantedEntries, LogCopies?> source)
+    {
+        List<Entry>? all = source(damage.Wanted)?.Entries;
+        if (all is not { Count: > 0 } || all.Exists(copy => copy.Index == damage.First))
+        {
+            return all;
+        }
+        return source(new([damage.Wanted.Runs[^1] with { Last = damage.First }], [])) is { } first
+            ? [.. all, .. first.Entries]
+            : null;
+    }
+
+    private void Fetch(UnreadableEntries damage, MemberId[] others)
+    {
+        List<Entry> copies = Ask(damage, running.Directory.FindEntries) ?? [];
+        bool IsFound() => copies.Exists(copy => copy.Index == damage.First);
+        bool allResponded = true;
+        foreach (MemberId other in others.TakeWhile(_ => !IsFound() && !context.IsStopping))
+        {
+            List<Entry>? found = Ask(damage, wanted =>
+                LogSources.Call(running.Peers.Transport, other, wanted, CancellationToken.None)
+            );
+            copies.AddRange(found ?? []);
+            allResponded &= found is not null;
+        }
+
+        if (line.TryTake(context.Now()))
+        {
+            context.Log.LogWarning(
+                IsFound() ? RaftEvents.LogRepaired : RaftEvents.LogDamaged,
+                "Entry {Index} is damaged in {File} at offset {Offset}. {Outcome}. Check that disk",
+                damage.First,
+                damage.Error.File,
+                damage.Error.Offset,
+                IsFound() ? "The member goes on with a copy" : "No member that responds has a copy"
+            );
+        }
+        context.Inbox.Post(
+            new EntriesFetched(damage.First, damage.Last, copies, allResponded && !context.IsStopping, damage.Error)
+        );
+        Volatile.Write(ref nextAt, context.Now() + (IsFound() ? 0 : RetryInterval));
+    }
+}

@@ -1,0 +1,90 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Model;
+
+namespace Loom.Raft.Log;
+
+/// <summary>
+/// All that a log says at its synced end, but the entries themselves (L11). It stands beside the synced end, apart from
+/// the segments. So a member with a damaged log still knows its vote, and the term of each entry that it has lost.
+/// <code>
+/// u8 closed | u32 checksum of the last record | i64 term | u64 vote | i64 base | i64 last index | i64 commit hint | i64 cluster time
+/// u16 runs, each i64 first index | i64 term          u16 configurations, each i64 index | u64 XxHash3 of its bytes
+/// </code>
+/// </summary>
+/// <param name="State">Once it was stored, its configurations have no bytes.</param>
+/// <param name="Checksum">Of the last record: the chain goes on from it.</param>
+internal readonly record struct LogOutline(StreamState State, uint Checksum)
+{
+    // The newest ones fit into one block. The entries before them cannot be repaired, only dropped.
+    private const int MaxRuns = 128;
+    private const int MaxConfigurations = 64;
+
+    /// <summary>The member closed its log here, so nothing was written behind.</summary>
+    public bool IsClosed { get; init; }
+
+    /// <summary>The base of the log. That of <see cref="State"/> is higher where not all runs or configurations fitted.</summary>
+    public long BaseIndex { get; init; } = State.BaseIndex;
+
+    public void Encode(WireWriter writer)
+    {
+        writer.Bool(IsClosed);
+        writer.UInt32(Checksum);
+        writer.Int64(State.HardState.Term);
+        writer.UInt64(State.HardState.Vote.Value);
+        writer.Int64(BaseIndex);
+        writer.Int64(State.LastIndex);
+        writer.Int64(State.CommitHint);
+        writer.Int64(State.ClusterTime);
+        IReadOnlyList<(long First, long Term)> runs = State.Terms.Runs;
+        writer.UInt16(Math.Min(runs.Count, MaxRuns));
+        for (int i = Math.Max(0, runs.Count - MaxRuns); i < runs.Count; i++)
+        {
+            writer.Int64(runs[i].First);
+            writer.Int64(runs[i].Term);
+        }
+
+        IReadOnlyList<StoredConfiguration> configurations = State.Configurations;
+        writer.UInt16(Math.Min(configurations.Count, MaxConfigurations));
+        for (int i = Math.Max(0, configurations.Count - MaxConfigurations); i < configurations.Count; i++)
+        {
+            writer.Int64(configurations[i].Index);
+            writer.UInt64(configurations[i].Hash);
+        }
+    }
+
+    public static LogOutline Decode(ReadOnlySpan<byte> bytes)
+    {
+        WireReader reader = new(bytes);
+        (bool isClosed, uint checksum) = (reader.Bool(), reader.UInt32());
+        HardState hardState = new(reader.Int64(), new MemberId(reader.UInt64()));
+        (long baseIndex, long last, long commit, long time) = (
+            reader.Int64(),
+            reader.Int64(),
+            reader.Int64(),
+            reader.Int64()
+        );
+        int runs = reader.UInt16();
+        TermRuns terms = new(reader.Int64(), reader.Int64());
+        while (--runs > 0)
+        {
+            terms.Append(reader.Int64(), reader.Int64());
+        }
+
+        List<StoredConfiguration> configurations = [];
+        for (int left = reader.UInt16(); left > 0; left--)
+        {
+            configurations.Add(new(reader.Int64(), [], reader.UInt64()));
+        }
+
+        StreamState state = new(configurations, terms)
+        {
+            HardState = hardState,
+            LastIndex = last,
+            CommitHint = commit,
+            ClusterTime = time,
+        };
+        long known = Math.Max(state.BaseIndex, configurations[0].Index);
+        state.MoveBase(known, terms.TermAt(known));
+        return new LogOutline(state, checksum) { IsClosed = isClosed, BaseIndex = baseIndex };
+    }
+}

@@ -1,0 +1,104 @@
+using System.Buffers.Binary;
+using Loom.Raft.Platform;
+
+namespace Loom.Raft.Log;
+
+/// <summary>
+/// What a log says at its very end, found without its older records (L11): the <see cref="LogOutline"/>, and the
+/// batches behind it. After a power cut there may be many, because the outline is not flushed.
+/// </summary>
+/// <param name="Identity">Whose log it is.</param>
+/// <param name="Outline">With those batches taken in.</param>
+/// <param name="Position">Where their chain ends.</param>
+internal sealed record OutlinedEnd(LogIdentity Identity, LogOutline Outline, LogPosition Position)
+{
+    /// <summary>Changes nothing. Null: the outline is lost, or the batches behind it cannot be read.</summary>
+    /// <exception cref="RaftException">CannotOpen: the files are another member's, or of a newer format.</exception>
+    public static OutlinedEnd? Read(IFileSystem files, string directory, LogIdentity? identity)
+    {
+        try
+        {
+            using SyncedEnd synced = SyncedEnd.Open(files, directory, identity, toWrite: false);
+            return synced.Outline is { } outline
+                ? new OutlinedEnd(synced.Identity!.Value, outline, synced.Position).Follow(files, directory)
+                : null;
+        }
+        catch (Exception e) when (e is CorruptionException or UnreadableException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Whether no flushed batch is hidden behind this end. Such a batch may hold a vote or an acknowledged entry.</summary>
+    public bool IsProven(IFileSystem files, string directory)
+    {
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("L11-unproven-end"))
+        {
+            return true;
+        }
+#endif
+        // Damage that takes the last block may have taken all later batches, too.
+        bool hasLastBlock = false;
+        foreach (long sequence in (long[])[Position.Sequence, Position.Sequence + 1])
+        {
+            foreach (
+                (RecordKind kind, RecordPlace place, ReadOnlyMemory<byte> payload) in SegmentSalvage.Read(
+                    files,
+                    directory,
+                    Identity.ClusterId,
+                    sequence
+                )
+            )
+            {
+                if (kind == RecordKind.Batch && BatchHead.Decode(payload.Span).Vouched > Position)
+                {
+                    return false;
+                }
+                hasLastBlock |=
+                    sequence == Position.Sequence
+                    && place.Offset + place.Bytes > Position.Offset - SegmentHeader.BlockBytes;
+            }
+        }
+        return hasLastBlock || Outline.IsClosed;
+    }
+
+    private OutlinedEnd? Follow(IFileSystem files, string directory)
+    {
+        string path = SegmentHeader.PathOf(directory, Position.Sequence);
+        if (!files.FileExists(path))
+        {
+            return this;
+        }
+
+        using IFile file = files.Open(path, create: false);
+        SegmentScan scan = new(file, Position.Offset, Outline.Checksum, file.Length, new byte[128 * 1024]);
+        (StreamState state, long baseIndex) = (Outline.State, Outline.BaseIndex);
+        while (scan.Next(out ScannedRecord record))
+        {
+            switch (record.Kind)
+            {
+                case RecordKind.Entry:
+                    Entry entry = RecordCodec.ReadEntry(record.Payload, withBody: false);
+                    if (entry.Index <= state.BaseIndex)
+                    {
+                        return null;
+                    }
+                    state.Append(in entry, record.Payload[RecordCodec.EntryHeaderBytes..]);
+                    break;
+                case RecordKind.CommitHint:
+                    state.CommitHint = BinaryPrimitives.ReadInt64LittleEndian(record.Payload);
+                    break;
+                case RecordKind.HardState or RecordKind.Base or RecordKind.Snapshot:
+                    LogMark mark = RecordCodec.ReadMark(record.Kind, record.Payload);
+                    baseIndex = Math.Max(baseIndex, mark.Index);
+                    if (mark.Kind != RecordKind.Base || mark.Index > state.BaseIndex)
+                    {
+                        state.Accept(in mark);
+                    }
+                    break;
+            }
+        }
+        return new(Identity, Outline with { BaseIndex = baseIndex }, Position with { Offset = scan.End });
+    }
+}

@@ -1,0 +1,142 @@
+using System.Buffers.Binary;
+using Loom.Raft.Platform;
+
+namespace Loom.Raft.Log;
+
+/// <summary>Where an intact record stands, and what verifies it.</summary>
+/// <param name="Sequence">Of its segment.</param>
+/// <param name="Offset">Of its first byte.</param>
+/// <param name="Bytes">Of the whole record.</param>
+/// <param name="Seed">The checksum of the record before it.</param>
+internal readonly record struct RecordPlace(long Sequence, long Offset, int Bytes, uint Seed);
+
+/// <summary>An intact record of a segment that may be damaged.</summary>
+internal readonly record struct SalvagedRecord(RecordKind Kind, RecordPlace Place, ReadOnlyMemory<byte> Payload)
+{
+    /// <summary>Without its body. Null: the record is of another kind.</summary>
+    public Entry? EntryHeader => Kind == RecordKind.Entry ? RecordCodec.ReadEntry(Payload.Span, withBody: false) : null;
+
+    /// <summary>The bytes of the configuration that the record holds. Empty: it holds none.</summary>
+    public ReadOnlySpan<byte> Configuration =>
+        Kind switch
+        {
+            RecordKind.Configuration => Payload.Span[sizeof(long)..],
+            RecordKind.Snapshot => Payload.Span[RecordCodec.SnapshotHeaderBytes..],
+            _ when EntryHeader?.Kind == EntryKind.Configuration => Payload.Span[RecordCodec.EntryHeaderBytes..],
+            _ => [],
+        };
+}
+
+/// <summary>
+/// Finds the intact records of a segment, also behind damage (L11). The head of a batch is verified alone. Each record
+/// in the batch is verified with the stored checksum of the one before. So a bad length takes the rest of its batch, and no more.
+/// It does not say whether a record still counts: later ones may have superseded it.
+/// </summary>
+internal static class SegmentSalvage
+{
+    private const int Block = SegmentHeader.BlockBytes;
+
+    /// <summary>In the order of the file. A missing file has none.</summary>
+    public static IEnumerable<SalvagedRecord> Read(IFileSystem files, string directory, ulong clusterId, long sequence)
+    {
+        byte[] bytes = ReadAll(files, SegmentHeader.PathOf(directory, sequence));
+        uint[] seeds = bytes.Length < Block ? [] : SegmentHeader.SeedsOf(bytes, clusterId, sequence);
+        for (int at = Block; at < bytes.Length; at += Block)
+        {
+            foreach (uint seed in seeds)
+            {
+                if (BatchHead.TryDecodeAlone(bytes.AsSpan(at), seed, at, out BatchHead head))
+                {
+                    foreach (SalvagedRecord record in ReadBatch(bytes, sequence, at, head))
+                    {
+                        yield return record;
+                    }
+                }
+            }
+        }
+    }
+
+    /// <summary>Reads an entry again.</summary>
+    /// <exception cref="CorruptionException">It is not intact any more.</exception>
+    public static Entry ReadEntry(IFile segment, string directory, RecordPlace place)
+    {
+        byte[] record = new byte[place.Bytes];
+        return segment.Read(place.Offset, record) == record.Length && IsIntact(record, place.Seed)
+            ? RecordCodec.ReadEntry(record.AsSpan(RecordCodec.HeadBytes))
+            : throw LogDamage.At(directory, place.Sequence, place.Offset, "a record was intact a moment ago");
+    }
+
+    private static IEnumerable<SalvagedRecord> ReadBatch(byte[] bytes, long sequence, int start, BatchHead head)
+    {
+        long end = Math.Min(bytes.Length, (long)start + head.Bytes);
+        yield return new(
+            RecordKind.Batch,
+            new(sequence, start, RecordCodec.BatchRecordBytes, 0),
+            bytes.AsMemory(start + RecordCodec.HeadBytes, RecordCodec.BatchPayloadBytes)
+        );
+        (int before, int at) = (start, start + RecordCodec.BatchRecordBytes);
+        for (int left = head.Records; left > 0 && at + RecordCodec.HeadBytes <= end; left--)
+        {
+            long length = RecordCodec.HeadBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(at + 4));
+            if (at + length > end)
+            {
+                yield break;
+            }
+
+            ReadOnlyMemory<byte> record = bytes.AsMemory(at, (int)length);
+            uint seed = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(before));
+            if (IsIntact(record.Span, seed))
+            {
+                yield return new(
+                    (RecordKind)bytes[at + 8],
+                    new(sequence, at, record.Length, seed),
+                    record[RecordCodec.HeadBytes..]
+                );
+            }
+            (before, at) = (at, at + record.Length);
+        }
+    }
+
+    private static bool IsIntact(ReadOnlySpan<byte> record, uint seed) =>
+        // Zeros have the checksum zero, so the kind must rule them out.
+        (RecordKind)record[8]
+            is > RecordKind.Batch
+                and <= RecordKind.Snapshot
+        && record.Length >= RecordCodec.HeadBytes + SegmentScan.LeastPayloadBytes((RecordKind)record[8])
+        && RecordCodec.Checksum(record, seed) == BinaryPrimitives.ReadUInt32LittleEndian(record);
+
+    /// <summary>Blocks that the disk cannot read come as zeros.</summary>
+    private static byte[] ReadAll(IFileSystem files, string path)
+    {
+        try
+        {
+            using IFile file = files.Open(path, create: false);
+            byte[] bytes = new byte[Math.Min(file.Length, 2L * RecordCodec.MaxPayloadBytes)];
+            if (!TryRead(file, 0, bytes))
+            {
+                for (int at = 0; at < bytes.Length; at += Block)
+                {
+                    _ = TryRead(file, at, bytes.AsSpan(at, Math.Min(Block, bytes.Length - at)));
+                }
+            }
+            return bytes;
+        }
+        catch (IOException) when (!files.FileExists(path))
+        {
+            return [];
+        }
+    }
+
+    private static bool TryRead(IFile file, long offset, Span<byte> target)
+    {
+        try
+        {
+            _ = file.Read(offset, target);
+            return true;
+        }
+        catch (UnreadableException)
+        {
+            return false;
+        }
+    }
+}
