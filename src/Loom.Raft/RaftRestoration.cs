@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Loom.Raft.Bootstrap;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
@@ -24,7 +25,11 @@ internal sealed class RaftRestoration(
     StatePosition at
 ) : IDisposable
 {
-    private const string Mounted = "lost+found";
+    /// <summary>
+    /// Folders that hold no state: of a file system that is mounted here, and of a node that was started here (its events
+    /// and the certificates that it has made). A restore neither minds nor removes them.
+    /// </summary>
+    private static readonly string[] Spared = ["lost+found", "events", "fixtures"];
 
     private static readonly PosixFileSystem Files = PosixFileSystem.Instance;
 
@@ -39,12 +44,12 @@ internal sealed class RaftRestoration(
     /// <summary>Whether there is nothing at this place that a restore would have to overwrite.</summary>
     public static bool IsFree(string path) => Occupant(path) is null;
 
-    /// <summary>Whether this place holds only what a restore has left that did not finish.</summary>
+    /// <summary>Whether this place holds only what an unfinished restore has left, or a member that waited for a cluster.</summary>
     public static bool IsUnfinished(string path) => IsUnused(path.TrimEnd('/'), []);
 
     /// <summary>
     /// Removes what a restore has left in a directory in which no member was ever started: a part of a state, or the
-    /// whole state of the backup with this hash. Anything else stays.
+    /// whole state of the backup with this hash. Or the identity of a member that never got into a cluster. Anything else stays.
     /// </summary>
     /// <exception cref="RaftException">CannotOpen: another process holds the directory.</exception>
     public static void RemoveUnused(string path, ReadOnlySpan<byte> hash)
@@ -62,26 +67,29 @@ internal sealed class RaftRestoration(
         }
     }
 
-    /// <summary>The members that would form the cluster.</summary>
+    /// <summary>The members that would form the cluster, with these settings.</summary>
     /// <exception cref="RaftException">CannotOpen: the options contradict themselves.</exception>
-    public static Configuration Check(RaftNodeOptions options) => InitialConfiguration.Of(Forming(options));
+    public static Configuration Check(RaftNodeOptions options, IEnumerable<string>? settings = null) =>
+        FirstSettings.With(InitialConfiguration.Of(Forming(options)), settings ?? []);
 
     /// <summary>Makes and locks the directory of <paramref name="options"/>, which must not hold anything.</summary>
     /// <param name="options">Name, directory, token and list of members, as the member will be started with.</param>
     /// <param name="from">The snapshot.</param>
     /// <param name="hash">SHA-256 of all of it, by which it is known.</param>
     /// <param name="variant">What else the restored state depends on.</param>
+    /// <param name="settings">The snapshot's settings that the new cluster keeps, as "name=value".</param>
     /// <exception cref="RaftException">CannotOpen: the options contradict themselves, or the directory is used or
     /// cannot be made.</exception>
     public static RaftRestoration Begin(
         RaftNodeOptions options,
         SnapshotManifest from,
         ReadOnlyMemory<byte> hash,
-        long variant
+        long variant,
+        IEnumerable<string>? settings = null
     )
     {
         RaftNodeOptions copy = Forming(options);
-        Configuration list = InitialConfiguration.Of(copy);
+        Configuration list = Check(options, settings);
         string path = copy.DataDirectory.TrimEnd('/');
         RequireEmpty(path);
         StatePosition at = Reset(from.At, out LogStart start);
@@ -161,15 +169,17 @@ internal sealed class RaftRestoration(
     }
 
     /// <summary>
-    /// A file system that is mounted as the data directory brings its own; an empty lock is left by a start or a
-    /// restore that was refused, and the mark under its temporary name by one that died before it had done anything.
+    /// An empty lock is left by a start or a restore that was refused, and the mark under its temporary name by one that
+    /// died before it had done anything.
     /// </summary>
+    private static IEnumerable<string> Occupants(string directory) =>
+        Directory
+            .EnumerateFileSystemEntries(directory)
+            .Select(entry => Path.GetFileName(entry))
+            .Where(name => name is not ("lock" or RestoredFile.FileName + ".tmp") && !Spared.Contains(name));
+
     private static string? Occupant(string path) =>
-        Directory.Exists(path)
-            ? Directory
-                .EnumerateFileSystemEntries(path)
-                .Select(entry => Path.GetFileName(entry))
-                .FirstOrDefault(name => name is not ("lock" or Mounted or RestoredFile.FileName + ".tmp"))
+        Directory.Exists(path) ? Occupants(path).FirstOrDefault()
         : File.Exists(path) ? "it is a file"
         : null;
 
@@ -196,6 +206,12 @@ internal sealed class RaftRestoration(
         ReadOnlyFileSystem files = ReadOnlyFileSystem.Instance;
         try
         {
+            if (Directory.Exists(path) && MemberIdentity.Read(files, path) is { IsFormed: false, Origin: 0 })
+            {
+                // Its member has waited for a cluster. To the others, its removal is that of an emptied directory (E1).
+                return Occupants(path).All(name => name is MemberIdentity.FileName or ProposalFile.FileName);
+            }
+
             return Directory.Exists(path)
                 && MemberIdentity.Read(files, path) is null or { IsFormed: false }
                 && !files.FileExists($"{path}/{ProposalFile.FileName}")
@@ -216,11 +232,15 @@ internal sealed class RaftRestoration(
         try
         {
             foreach (
-                string directory in Directory.EnumerateDirectories(path).Where(d => Path.GetFileName(d) != Mounted)
+                string directory in Directory
+                    .EnumerateDirectories(path)
+                    .Where(d => !Spared.Contains(Path.GetFileName(d)))
             )
             {
                 Directory.Delete(directory, recursive: true);
             }
+            Files.Delete($"{path}/{ProposalFile.FileName}");
+            Files.FlushDirectory(path);
             Files.Delete($"{path}/{MemberIdentity.FileName}");
             Files.FlushDirectory(path);
             Files.Delete($"{path}/{RestoredFile.FileName}");

@@ -1,3 +1,4 @@
+using System.Net;
 using Amazon.S3;
 using Amazon.S3.Model;
 using Loom.Store;
@@ -177,6 +178,24 @@ public sealed class LoomS3Storage : LoomBackupStorage
             ? throw new S3Exception("The storage could not list: the server gives no next page. Check the server.")
             : next;
 
+    private static async Task<ListMultipartUploadsResponse> ListUploadsAsync(
+        IAmazonS3 s3,
+        ListMultipartUploadsRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await s3.ListMultipartUploadsAsync(request, cancellationToken).ConfigureAwait(false);
+        }
+        catch (AmazonS3Exception refusal)
+            when (refusal is { StatusCode: HttpStatusCode.NotFound, ErrorCode: not "NoSuchBucket" })
+        {
+            // Some servers say so for a bucket without uploads.
+            return new ListMultipartUploadsResponse();
+        }
+    }
+
     /// <summary>Directly below the prefix. Not every server heeds the delimiter.</summary>
     private bool IsInside(string key) =>
         key.Length > prefix.Length
@@ -202,7 +221,7 @@ public sealed class LoomS3Storage : LoomBackupStorage
         {
             ListMultipartUploadsResponse page = connection.Call(
                 "list the uploads",
-                (s3, token) => s3.ListMultipartUploadsAsync(request, token),
+                (s3, token) => ListUploadsAsync(s3, request, token),
                 cancellationToken
             );
             uploads.AddRange((page.MultipartUploads ?? []).Where(upload => IsInside(upload.Key)));

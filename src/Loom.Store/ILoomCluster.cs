@@ -84,7 +84,8 @@ public interface ILoomCluster
 
     /// <summary>
     /// Changes a setting for all members. The value is in the log, so it outlives restarts and overrules the members'
-    /// options. A lower quota or a shorter history drops history for good: see <see cref="PreviewSetting"/> first.
+    /// options. A lower quota or a shorter history drops history for good: see <see cref="PreviewSettingAsync"/> first.
+    /// A higher "feature-level" ends an upgrade, and the way back to the older version.
     /// </summary>
     /// <param name="name">A <see cref="ClusterSetting.Name"/>, such as "quota".</param>
     /// <param name="value">As <see cref="ClusterSetting.Allowed"/> says, such as "8GiB".</param>
@@ -93,7 +94,7 @@ public interface ILoomCluster
     /// <param name="cancellationToken">Stops the waiting.</param>
     /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong. PermissionDenied: users are
     /// enabled, and the caller is not root.</exception>
-    /// <exception cref="MembershipException">The cluster refuses the placement goal.</exception>
+    /// <exception cref="MembershipException">The cluster refuses the placement goal, or the feature level.</exception>
     ValueTask<SettingChange> ChangeSettingAsync(
         string name,
         string value,
@@ -105,7 +106,12 @@ public interface ILoomCluster
     /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong. NoQuorum: this member hears no
     /// leader.</exception>
     /// <exception cref="MembershipException">The cluster would refuse the change.</exception>
-    SettingChange PreviewSetting(string name, string value, string? acceptRisk = null);
+    ValueTask<SettingChange> PreviewSettingAsync(
+        string name,
+        string value,
+        string? acceptRisk = null,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>
     /// Hands leadership to another voter: the one with this id, or by default the one that holds most of the log. Only

@@ -18,12 +18,13 @@ public static partial class LoomBackup
     /// Makes of a backup the data directory of a member of a new cluster. Every member is restored from the same file,
     /// with the same bump and the same <see cref="LoomOptions.InitialCluster"/> and token; then they are opened with
     /// the same options, and form the cluster. Its epoch is one higher than the backup's; sessions and alarms of the
-    /// old cluster are dropped, and leases go on with the time that they had left.
+    /// old cluster are dropped, and leases go on with the time that they had left. The settings of the cluster are the
+    /// backup's, unless the options of all voters give another value than the default.
     /// </summary>
     /// <param name="path">The backup; it is verified whole first. If it is encrypted, then
     /// <see cref="LoomOptions.BackupKeyFile"/> must name its key file. With a key file it must be encrypted.</param>
     /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
-    /// anything, except what an unfinished restore has left.</param>
+    /// anything, except what an unfinished restore has left, or a member that never got into a cluster.</param>
     /// <param name="revisionBump">
     /// By how much the revision is raised; the history before it counts as compacted. Clients of the old cluster may
     /// have seen revisions above the backup's: they must not meet the same numbers with other content.
@@ -92,6 +93,8 @@ public static partial class LoomBackup
             LoomBackupKeys? keys = BackupSettings.Keys(copy);
             InspectedBackup backup = BackupFile.Inspect(source, keys, Report, cancellationToken);
             StateHeader header = Raise(backup, revisionBump);
+            string[] settings = SharedSetting.Kept(backup.Report.Configuration, list, copy);
+            list = RaftRestoration.Check(copy.ToRaft(), settings);
             if (!dryRun)
             {
                 RaftRestoration.RemoveUnused(copy.DataDirectory, []);
@@ -102,12 +105,12 @@ public static partial class LoomBackup
                     backup,
                     header,
                     revisionBump,
+                    settings,
                     bytes => Report(backup.Report.Bytes + bytes),
                     cancellationToken
                 );
             }
 
-            Configuration old = backup.Description.Configuration.Configuration;
             return new LoomRestoreReport
             {
                 Backup = backup.Report,
@@ -119,7 +122,7 @@ public static partial class LoomBackup
                 Epoch = header.State.Epoch,
                 Records = header.Content.Records,
                 HasOldToken = backup.Description.HasToken(copy.ClusterToken),
-                OldSettings = [.. SharedSetting.Differing(old, copy).Select(one => one.Describe(old, copy))],
+                Settings = [.. SharedSetting.All.Select(one => one.Describe(list, copy)).Where(one => one.IsShared)],
             };
         }
         catch (RaftException exception)
@@ -160,6 +163,7 @@ public static partial class LoomBackup
         InspectedBackup backup,
         StateHeader header,
         long bump,
+        string[] settings,
         Action<long> read,
         CancellationToken cancellationToken
     )
@@ -168,7 +172,8 @@ public static partial class LoomBackup
             options.ToRaft(),
             backup.Description,
             backup.Digest,
-            bump
+            bump,
+            settings
         );
         using (
             LoomStateMachine machine = new(

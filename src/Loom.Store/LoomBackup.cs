@@ -35,7 +35,8 @@ public static partial class LoomBackup
     /// <summary>
     /// Verifies a backup, and rebuilds its state as a restore does: every record, the key index and the leases. Then it
     /// compares keys and content hash with what the backup names. It writes nothing, and needs the memory of one key
-    /// index. Every scheduled backup passes this test before it gets its name.
+    /// index. Every scheduled backup is rebuilt like this before it gets its name. A backup without any key fails the test
+    /// with <see cref="LoomErrorCode.EmptyBackup"/>.
     /// </summary>
     /// <inheritdoc cref="Verify(string, LoomBackupKeys, CancellationToken)"/>
     public static LoomBackupReport TestRestore(
@@ -59,12 +60,17 @@ public static partial class LoomBackup
     )
     {
         ArgumentNullException.ThrowIfNull(storage);
-        return BackupRehearsal.Run(storage.SourceOf(name, cancellationToken), keys, cancellationToken);
+        LoomBackupReport report = BackupRehearsal.Run(
+            storage.SourceOf(name, cancellationToken),
+            keys,
+            cancellationToken
+        );
+        return report.Keys > 0 ? report : throw NodeErrors.EmptyBackup(report);
     }
 
     /// <summary>
     /// The backups in a folder, oldest first: scheduled ones of all members, and other files that begin as a backup does.
-    /// It reads only the first bytes of each file, and needs no key.
+    /// It reads only the start of each file, and needs no key.
     /// </summary>
     /// <exception cref="IOException">The folder, or a scheduled backup in it, cannot be read.</exception>
     public static IReadOnlyList<LoomBackupFile> List(string directory) => List(new BackupFolder(directory));
@@ -77,7 +83,7 @@ public static partial class LoomBackup
     )
     {
         ArgumentNullException.ThrowIfNull(storage);
-        return BackupListing.Of(storage, cancellationToken);
+        return BackupListing.Of(storage, keys: null, cancellationToken);
     }
 
     /// <summary>

@@ -1,8 +1,11 @@
 using Loom.Raft;
+using Loom.Raft.Host;
+using Loom.Raft.Model;
 using Loom.Store.Access;
 using Loom.Store.Commands;
 using Loom.Store.Maintenance;
 using Loom.Store.Model;
+using Loom.Store.Replica;
 
 namespace Loom.Store;
 
@@ -125,6 +128,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
             .ConfigureAwait(false);
         try
         {
+            await RequireObserversFollowAsync(change, cancellationToken).ConfigureAwait(false);
             await access.Replica.ChangeMembersAsync(change, cancellationToken).ConfigureAwait(false);
         }
         catch (MembershipException refused)
@@ -135,13 +139,20 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         return request.ResultOf(before);
     }
 
-    public SettingChange PreviewSetting(string name, string value, string? acceptRisk = null)
+    public async ValueTask<SettingChange> PreviewSettingAsync(
+        string name,
+        string value,
+        string? acceptRisk = null,
+        CancellationToken cancellationToken = default
+    )
     {
         SettingRequest request = new(name, value, access.Replica.Options);
         LoomStatus status = access.Replica.Status;
         try
         {
-            _ = Preview(request.ChangeOf(status.Configuration, acceptRisk));
+            MembershipChange change = request.ChangeOf(status.Configuration, acceptRisk);
+            _ = Preview(change);
+            await RequireObserversFollowAsync(change, cancellationToken).ConfigureAwait(false);
         }
         catch (MembershipException refused)
         {
@@ -158,6 +169,32 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
     {
         await RequireRootAsync(cancellationToken).ConfigureAwait(false);
         await access.Replica.TransferLeadershipAsync(target, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>The leader checks only the members before it raises the feature level: it does not know the observers (O7).</summary>
+    private async ValueTask RequireObserversFollowAsync(MembershipChange change, CancellationToken cancellationToken)
+    {
+        if (change.Setting is not (ClusterSettings.Level, _))
+        {
+            return;
+        }
+
+        StoreReplica replica = access.Replica;
+        int level = Preview(change).Configuration.FeatureLevel;
+        if (
+            level > replica.Status.Configuration.FeatureLevel
+            && await ObserverLevel
+                .ObstacleAsync(replica.Rpc, level, replica.Options.RequestTimeout / 2, cancellationToken)
+                .ConfigureAwait(false)
+                is { } obstacle
+        )
+        {
+            throw NodeErrors.Translate(
+                new MembershipRefusedException(MembershipRefusal.OlderVersion, obstacle),
+                isWrite: true,
+                cancellationToken
+            );
+        }
     }
 
     private async ValueTask RequireRootAsync(CancellationToken cancellationToken)

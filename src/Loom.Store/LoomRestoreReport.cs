@@ -36,8 +36,24 @@ public sealed record LoomRestoreReport
     public bool HasOldToken { get; init; }
 
     /// <summary>
-    /// The settings of the backup's cluster that differ from the options of this restore. A restore does not carry them
-    /// over: the new cluster takes its settings from the options of its first start.
+    /// The settings that the new cluster keeps of the backup. At its first start, a value on which the options of all voters
+    /// agree replaces one, unless it is the default. The placement goal is "majority" if all voters are in one datacenter.
     /// </summary>
-    public IReadOnlyList<ClusterSetting> OldSettings { get; init; } = [];
+    public IReadOnlyList<ClusterSetting> Settings { get; init; } = [];
+
+    internal string SettingsText => string.Join(", ", Settings.Select(one => $"{one.Name} '{one.Value}'"));
+
+    /// <summary>What the operator may not expect of the new cluster.</summary>
+    internal IEnumerable<string> Warnings()
+    {
+        if (Backup.Keys == 0)
+        {
+            yield return "the backup holds no key, so the new cluster is empty";
+        }
+
+        if (Backup.Configuration.Goal == PlacementGoal.TwoDatacenters && Members.Goal == PlacementGoal.Majority)
+        {
+            yield return "the placement goal is majority now. Once voters are in two datacenters, run: loom config set placement-goal two-datacenters";
+        }
+    }
 }

@@ -50,11 +50,16 @@ internal static class LoomStoreFactory
         LoomStateMachine machine = new(new KeyIndex(), Records(copy, () => RecordRpc.Sources(Volatile.Read(ref node))))
         {
             Audit = Audit(copy),
+            Trimming = { Now = static () => MonotonicClock.Nanoseconds },
         };
         EventKeeper? events = null;
         try
         {
-            node = await RaftNode.OpenAsync(copy.ToRaft(), machine, cancellationToken).ConfigureAwait(false);
+            RaftNodeOptions raft = copy.ToRaft();
+            raft.FormationCheck = await StartRestore
+                .RunAsync(copy, copy.LoggerFactory.CreateLogger(BackupEvents.Category), cancellationToken)
+                .ConfigureAwait(false);
+            node = await RaftNode.OpenAsync(raft, machine, cancellationToken).ConfigureAwait(false);
             RecordRpc.Serve(node.Rpc, machine);
 
             // Only now the directory is locked, and is the one that stays: a damaged one was put aside.

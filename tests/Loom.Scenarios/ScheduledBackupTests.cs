@@ -128,6 +128,7 @@ public sealed class ScheduledBackupTests
             "0",
         ]);
         MemberProcess node = cluster.Members[0];
+        await cluster.Members[0].Kv().PutAsync(new PutRequest { Key = Secret });
         await UntilAsync(cluster, () => Files("*.backup").Length > 0);
 
         // A backup that ran meanwhile may have freed some blocks, but fewer than the larger state needs.

@@ -3,21 +3,24 @@ using Loom.Client.Protos.Etcd;
 using Loom.Raft.Model;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
+using Loom.Store;
 using Loom.Store.Inspection;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;
 
 /// <summary>
-/// A rolling upgrade to an invented next level, while a client writes (0030). Two of three members are upgraded and go
-/// back, and then all three are upgraded. No write fails, and the level rises once the last member can follow.
+/// A rolling upgrade to an invented next level, while a client writes (0030). All members are upgraded, and one goes
+/// back on its directory. The level rises only by the command that the status advises. No write fails.
 /// </summary>
 [NonParallelizable]
 [Category(Tier.Slow)]
 public sealed class UpgradeTests
 {
     private static readonly Dictionary<string, string> Next = new() { [FeatureLevel.InventingVariable] = "1" };
+    private static readonly string[] Raise = ["config", "set", "feature-level", "2"];
 
     [Test]
     public async Task Members_are_upgraded_one_by_one_and_back_without_a_failed_write()
@@ -26,26 +29,73 @@ public sealed class UpgradeTests
         UserTraffic user = await UserTraffic.StartAsync(cluster);
         MemberProcess first = cluster.Members[0];
 
-        await ReplaceAsync(cluster, user, first, Next);
-        await ReplaceAsync(cluster, user, cluster.Members[1], Next);
-        await RequireRefusedAsync(cluster, first, $"{cluster.Members[2].Name} runs an older version");
-        Assert.That((await cluster.StatusAsync(first))!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
-        await ReplaceAsync(cluster, user, first, null);
-        await ReplaceAsync(cluster, user, cluster.Members[1], null);
-
         foreach (MemberProcess member in cluster.Members)
         {
             await ReplaceAsync(cluster, user, member, Next);
         }
 
-        await cluster.UntilAsync(async () => (await cluster.StatusAsync(first))?.FeatureLevel == FeatureLevel.Invented);
-        await CompactAsync(cluster, first);
+        await LoomAsync(cluster, first, ["status"], $"run: loom {string.Join(' ', Raise)}");
+        await LoomAsync(cluster, first, ["doctor"], "level-can-rise");
+        await LoomAsync(cluster, first, [.. Raise, "--dry-run"], "'1' -> '2'");
+        await RequireRefusedAsync(cluster, first, $"run: loom {string.Join(' ', Raise)}");
+
+        // The commands of this process are those of the old version.
+        string before = Path.Combine(cluster.Root, "before.backup");
+        await LoomAsync(cluster, first, ["backup", "save", before, "--force"], "hash");
+        await ReplaceAsync(cluster, user, first, null);
+        await LoomAsync(cluster, cluster.Members[1], Raise, "runs an older version of Loom, so upgrade it first");
+        Assert.That((await cluster.StatusAsync(first))!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
+        await ReplaceAsync(cluster, user, first, Next);
+
+        await RequireObserverFirstAsync(cluster, first);
+        await LoomAsync(cluster, first, Raise, "-> '2'");
+        await CompactAsync(cluster, cluster.Members[2]);
+        await Task.WhenAll(
+            cluster.Members.Select(one => one.WaitUntilSaysAsync("feature level of the cluster is now 2"))
+        );
+        await LoomAsync(cluster, first, ["events"], "feature level of the cluster is now 2");
+        await LoomAsync(cluster, first, ["backup", "save", before + ".after", "--force"], "install a newer version");
         await RequireNoWayBackAsync(cluster, user, first);
 
         await user.StopAsync();
         Assert.That(user.Failures, Is.Empty);
         Assert.That(user.Written, Is.GreaterThan(10));
         await RequireSameStateAsync(cluster, user);
+    }
+
+    /// <summary>Repeats a command until it prints this text: a member may still be connecting.</summary>
+    private static Task<CommandRun> LoomAsync(
+        ProcessCluster cluster,
+        MemberProcess member,
+        string[] words,
+        string text
+    ) =>
+        Wait.UntilAsync(
+            () =>
+                CommandRun.OfAsync([
+                    .. words,
+                    "--endpoints",
+                    member.Endpoint,
+                    .. cluster.RootPassword is { } password ? ["--user", $"root:{password}"] : (string[])[],
+                ]),
+            run => (run.Output + run.Error).Contains(text, StringComparison.Ordinal),
+            run => $"{run.Output}{run.Error}"
+        );
+
+    /// <summary>An observer of the old version holds the level, until it has gone.</summary>
+    private static async Task RequireObserverFirstAsync(ProcessCluster cluster, MemberProcess member)
+    {
+        await using LoomStore observer = await LoomStore.OpenAsync(
+            new LoomOptions
+            {
+                Seeds = [member.PeerUrl],
+                ClusterToken = ProcessCluster.Token,
+                DataDirectory = Path.Combine(cluster.Root, "observer"),
+            }
+        );
+        await LoomAsync(cluster, member, ["status"], "Upgrade the older observers");
+        await LoomAsync(cluster, member, [.. Raise, "--dry-run"], "upgrade the observers first");
+        await LoomAsync(cluster, member, Raise, "upgrade the observers first");
     }
 
     /// <summary>A compaction is the command of the invented level.</summary>

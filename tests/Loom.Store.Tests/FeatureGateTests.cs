@@ -13,7 +13,7 @@ namespace Loom.Store.Tests;
 [NonParallelizable]
 internal sealed class FeatureGateTests
 {
-    private static readonly LoomOptions Options = new() { RequestTimeout = TimeSpan.FromMilliseconds(50) };
+    private static readonly LoomOptions Options = new();
 
     [SetUp]
     public void InventTheLevel() => FeatureLevel.Newest = FeatureLevel.Invented;
@@ -31,9 +31,49 @@ internal sealed class FeatureGateTests
         RequireRefused(async () => await replica.ProposeAsync(new CompactCommand(2), default));
         Assert.That(node.Proposals, Is.EqualTo(1));
 
-        node.Configuration = node.Configuration with { FeatureLevel = FeatureLevel.Invented };
+        // This member learns of the raise only in its barrier.
+        node.Fault = _ =>
+        {
+            node.Configuration = node.Configuration with { FeatureLevel = FeatureLevel.Invented };
+            return null;
+        };
         _ = await replica.ProposeAsync(new CompactCommand(2), default);
         Assert.That(node.Proposals, Is.EqualTo(2));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_new_cluster_has_the_newest_level_and_an_upgraded_or_restored_one_keeps_its_own()
+    {
+        DirectoryInfo root = Directory.CreateTempSubdirectory("loom-level-");
+        LoomOptions At(string name) => new() { DataDirectory = Path.Combine(root.FullName, name) };
+        string backup = Path.Combine(root.FullName, "backup");
+        await using (LoomStore fresh = await LoomStore.OpenAsync(At("new")))
+        {
+            Assert.That(fresh.Status.Configuration.FeatureLevel, Is.EqualTo(FeatureLevel.Invented));
+        }
+
+        ForgetTheLevel();
+        await (await LoomStore.OpenAsync(At("old"))).DisposeAsync();
+        InventTheLevel();
+        await using (LoomStore upgraded = await LoomStore.OpenAsync(At("old")))
+        {
+            SettingChange tried = await upgraded.Cluster.PreviewSettingAsync("feature-level", "2");
+            Assert.That((tried.Before, tried.After), Is.EqualTo(("1", "2")));
+            Assert.That(tried.Effect, Does.Contain("cannot be undone"));
+            await using Stream archive = await upgraded.Maintenance.OpenBackupAsync();
+            await LoomBackup.SaveAsync(archive, backup);
+        }
+
+        LoomBackup.Restore(backup, At("restored"));
+        await using (LoomStore restored = await LoomStore.OpenAsync(At("restored")))
+        {
+            Assert.That(restored.Status.Configuration.FeatureLevel, Is.EqualTo(FeatureLevel.First));
+            await restored.Cluster.ChangeSettingAsync("feature-level", "2");
+            Assert.That(restored.Status.Configuration.FeatureLevel, Is.EqualTo(FeatureLevel.Invented));
+        }
+
+        root.Delete(recursive: true);
     }
 
     private static void RequireRefused(Func<Task> write) =>

@@ -275,7 +275,7 @@ internal sealed class RestartTests
         {
             await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => first.PutAsync(Key(i), Key(i)).AsTask()));
 
-            // The member raises its feature level by an entry of its own, which must not come after the last one.
+            // The member may write an entry of its own, which must not come after the last one.
             await Wait.UntilAsync(() => first.Status.Raft.AppliedIndex == first.Status.Raft.LastIndex);
             last = first.Status.Raft.AppliedIndex;
         }

@@ -11,17 +11,17 @@ LEAST = 3
 class Members:
     def __init__(self, lab, run, names, port):
         self.lab, self.run, self.names, self.port = lab, run, names, port
-        self.moved, self.returned = 0, False
+        self.moved, self.returned, self.raised = 0, False, False
 
     def endpoint(self, host):
         return f"{self.lab.s['hosts'][host]['mip']}:{self.port}"
 
-    def ask(self, *words, limit=30):
-        """`loom member WORDS` at one member after the other, until one has done it."""
+    def ask(self, *words, group="member", limit=30):
+        """`loom GROUP WORDS` at one member after the other, until one has done it."""
         end, answer = time.time() + limit, None
         while time.time() < end:
             for host in [h for h in self.names if self.lab.alive(h)]:
-                answer = self.run(["loom", "member", *words, "--endpoints", self.endpoint(host), "--timeout", "5s"], 8)
+                answer = self.run(["loom", group, *words, "--endpoints", self.endpoint(host), "--timeout", "5s"], 8)
                 if answer is not None and answer.returncode == 0: return
                 # Done before, and only the answer was lost.
                 if answer is not None and words[0] == "remove" and "there is no member" in answer.stdout: return
@@ -75,11 +75,21 @@ class Members:
         return None
 
     def upgrade(self, rng):
-        """Stops a member, so that it comes back with the next level; once before the last one, one goes back. Returns {host: level}."""
-        old = [h for h in self.names if h not in self.lab.upgraded]; new = [h for h in self.names if h not in old]
-        if not old: raise RuntimeError("all members are upgraded")
-        back = len(old) == 1 and not self.returned and rng.random() < 0.5
-        host = rng.choice(new if back else old); self.lab.stop(host)
-        if back: self.lab.upgraded.remove(host); self.returned = True
-        else: self.lab.upgraded.add(host)
-        return {host: "first" if back else "next"}
+        """Stops a member, so that it comes back with the next level. When all have it, one goes back once, and at last the
+        level is raised. Returns {host: level}, which is empty for the raise."""
+        old = [h for h in self.names if h not in self.lab.upgraded]
+        if self.raised: raise RuntimeError("the upgrade is finished")
+        if not old and self.returned: self.raise_level(); return {}
+        host = rng.choice(old or self.names); self.lab.stop(host)
+        if old: self.lab.upgraded.add(host)
+        else: self.lab.upgraded.remove(host); self.returned = True
+        return {host: "next" if old else "first"}
+
+    def raise_level(self):
+        self.ask("set", "feature-level", "2", group="config"); self.raised = True
+
+    def finish_upgrade(self):
+        """Upgrades the members that are left, and raises the level."""
+        for host in [h for h in self.names if h not in self.lab.upgraded]:
+            self.lab.stop(host); self.lab.upgraded.add(host); self.lab.start(host)
+        self.raise_level()

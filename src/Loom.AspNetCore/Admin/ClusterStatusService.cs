@@ -77,7 +77,12 @@ internal sealed class ClusterStatusService(Callers callers, ClientPort port) : C
     {
         ILoomCluster cluster = (await callers.RequireRootAsync(context)).Cluster;
         SettingChange change = request.DryRun
-            ? cluster.PreviewSetting(request.Name, request.Value, request.AcceptRisk)
+            ? await cluster.PreviewSettingAsync(
+                request.Name,
+                request.Value,
+                request.AcceptRisk,
+                context.CancellationToken
+            )
             : await cluster.ChangeSettingAsync(
                 request.Name,
                 request.Value,

@@ -81,7 +81,7 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
         }
         else
         {
-            change = call.Store.Cluster.PreviewSetting(name, value, risk);
+            change = await call.Store.Cluster.PreviewSettingAsync(name, value, risk, call.Token);
         }
 
         return new JsonObject

@@ -59,7 +59,7 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
     {
         string Setting(string name) => one.Root.Settings.GetValueOrDefault(name, "");
         string schedule = Setting(nameof(LoomOptions.BackupSchedule));
-        return schedule.Length == 0
+        return schedule is "" or Store.Backups.BackupSettings.Off
             ? null
             : new JsonObject
             {

@@ -1,3 +1,5 @@
+using Loom.Store.Model;
+
 namespace Loom.AspNetCore.Doctor;
 
 /// <summary>Every code of the doctor. <c>loom explain</c> and docs/operate/doctor-findings.md show these texts.</summary>
@@ -24,7 +26,7 @@ internal static class Checks
         "not-ready",
         "A member has no data yet",
         "The member waits for its cluster to form, or copies data from another member. It is critical when no endpoint has data.",
-        "Start every voter of the list of members, each with the same list and the same cluster token. Check that they reach each other. If no member has a state, follow docs/operate/lost-majority.md."
+        "Start every voter of the list of members, each with the same list and the same cluster token. Check that they reach each other. If a member has found backups of an earlier cluster, choose as it says. Otherwise, if no member has a state, follow docs/operate/lost-majority.md."
     );
 
     public static readonly Check NoQuorum = Add(
@@ -216,6 +218,13 @@ internal static class Checks
         "Mend the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
     );
 
+    public static readonly Check BackupsUnknown = Add(
+        "backups-unknown",
+        "No voter knows where the backups are",
+        "Only standbys take backups. After the loss of all disks, the voters would form an empty cluster, and serve it.",
+        "Give the voters the same --backup-url or --backup-dir. With --backup-schedule off, they take no backups themselves."
+    );
+
     public static readonly Check ImportUnfinished = Add(
         "import-unfinished",
         "An import from etcd has not finished",
@@ -303,8 +312,15 @@ internal static class Checks
     public static readonly Check VersionsDiffer = Add(
         "versions-differ",
         "The members run different versions",
-        "This is safe during an upgrade. New features stay off until every member has them.",
+        "This is safe during an upgrade. New features stay off until you raise the feature level.",
         "Finish the upgrade, one member at a time."
+    );
+
+    public static readonly Check LevelCanRise = Add(
+        "level-can-rise",
+        "The feature level can be raised",
+        "The members are upgraded, and the new features are off. So each member can still go back to the older version.",
+        $"When you trust the new version, run: loom config set feature-level LEVEL. {NodeErrors.NoWayBack}"
     );
 
     public static readonly Check SettingsDiffer = Add(

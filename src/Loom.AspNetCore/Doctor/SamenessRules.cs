@@ -1,3 +1,4 @@
+using Loom.Store.Inspection;
 using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Doctor;
@@ -5,7 +6,16 @@ namespace Loom.AspNetCore.Doctor;
 /// <summary>What should be the same on all members: the version, and some settings.</summary>
 internal static class SamenessRules
 {
-    public static IEnumerable<Finding> Of(ClusterView cluster) => [.. Versions(cluster), .. Settings(cluster)];
+    public static IEnumerable<Finding> Of(ClusterView cluster) =>
+        [.. Versions(cluster), .. Level(cluster), .. Settings(cluster)];
+
+    private static IEnumerable<Finding> Level(ClusterView cluster)
+    {
+        MemberReport[] reports = [.. cluster.Examined.Select(one => one.Facts)];
+        return LevelAdvice.Possible(reports) is { } level
+            ? [Checks.LevelCanRise.Note(LevelAdvice.Describe(level, reports))]
+            : [];
+    }
 
     private static IEnumerable<Finding> Versions(ClusterView cluster)
     {

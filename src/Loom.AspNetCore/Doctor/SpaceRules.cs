@@ -39,6 +39,7 @@ internal static class SpaceRules
     public static IEnumerable<Finding> Of(ClusterView cluster) =>
         cluster
             .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one), Backups(one)])
+            .Append(BackupPlace(cluster))
             .Append(Import(cluster))
             .Append(Quota(cluster))
             .Append(History(cluster))
@@ -72,6 +73,22 @@ internal static class SpaceRules
 
     private static Finding? Backups(Examined one) =>
         one.Root.BackupProblem is { } problem ? Checks.BackupFails.Warning($"{one.Name}: {problem}", one.Name) : null;
+
+    private static Finding? BackupPlace(ClusterView cluster)
+    {
+        Examined[] knowing =
+        [
+            .. cluster.Examined.Where(one =>
+                one.Root.Settings.GetValueOrDefault(nameof(LoomOptions.BackupSchedule), "").Length > 0
+            ),
+        ];
+        bool mayBeKnown =
+            knowing.Any(one => ClusterView.IsVoter(one.Member))
+            || cluster.Members.Any(member => ClusterView.IsVoter(member) && member.Facts is null);
+        return knowing.Length == 0 || mayBeKnown
+            ? null
+            : Checks.BackupsUnknown.Warning($"Only {Words.List(knowing.Select(one => one.Name))} can see the backups.");
+    }
 
     private static Finding? Import(ClusterView cluster) =>
         cluster.Examined.Any(one => one.Root.IsImporting)

@@ -203,8 +203,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.OlderMember,
             "older member",
-            "A member runs an older version of Loom, which cannot read this request. The request works once all members are upgraded.",
-            "Upgrade the member that the message names, and send the request again."
+            "The request needs a higher feature level than the cluster has, or the server is too old for it.",
+            "Upgrade all members. Then raise the level that the message names: loom config set feature-level LEVEL. Send the request again."
         ),
         new(
             LoomErrorCode.NewEpoch,
@@ -272,6 +272,12 @@ internal static class ErrorTable
             "import refused",
             "The cluster has other data, or a later run of loom import has taken over, or the source's history is not consistent.",
             "Import into a new cluster, from one source."
+        ),
+        new(
+            LoomErrorCode.EmptyBackup,
+            "empty backup",
+            "The backup holds no key, so a restore would give an empty store. Its cluster had lost its data, or had none.",
+            "If the cluster should have keys, choose another backup: loom backup list shows the cluster and the keys of each."
         ),
     ];
 

@@ -115,7 +115,7 @@ public enum LoomErrorCode
     TooManyLeases = 1032,
 
     /// <summary>
-    /// A member runs an older version of Loom, which cannot read this write. Nothing was applied.
+    /// The feature level of the cluster is too low for this write, or the server is too old. Nothing was applied.
     /// </summary>
     OlderMember = 1033,
 
@@ -220,4 +220,7 @@ public enum LoomErrorCode
 
     /// <summary>A step of <c>loom import</c> does not fit what the cluster holds. Nothing of that step was applied.</summary>
     ImportRefused = 1100,
+
+    /// <summary>A backup has failed its test, because it holds no key. It is not damaged.</summary>
+    EmptyBackup = 1150,
 }

@@ -34,6 +34,9 @@ internal sealed class ClusterFormation : IPeerGate
     private readonly TokenExchange tokens;
     private readonly Signal changed;
 
+    /// <summary>Why the host's check has not let this member form a cluster; null: it has, or there is none.</summary>
+    private string? refusal;
+
     /// <param name="identity">Already flushed (E1), unless it only stands in: what is said in a hello is kept.</param>
     /// <param name="process">Random number of this life of the process: tells a second process with a copy of the
     /// directory from this one.</param>
@@ -83,7 +86,8 @@ internal sealed class ClusterFormation : IPeerGate
         self = new OwnHello(cluster, agreement, addresses, localState, process);
         formed = new FormedClusters(cluster, match, localState.Listens);
         tokens = new TokenExchange(cluster, localState.Seeking);
-        agreement.Allow(formed.MayForm(agreement.HeldId));
+        refusal = localState.NeedsCheck ? "looking for the backups of an earlier cluster" : null;
+        agreement.Allow(MayForm);
     }
 
     /// <summary>
@@ -142,6 +146,22 @@ internal sealed class ClusterFormation : IPeerGate
             lock (gate)
             {
                 return formed.Own is not null || formed.Obstacle is not null;
+            }
+        }
+    }
+
+    /// <summary>Only the host's check keeps this member from forming an empty cluster: no member with data is in sight.</summary>
+    public bool AwaitsCheck
+    {
+        get
+        {
+            lock (gate)
+            {
+                return refusal is not null
+                    && !cluster.IsFormed
+                    && !localState.Seeking
+                    && formed.MayForm(agreement.HeldId)
+                    && agreement.AreAllEmpty;
             }
         }
     }
@@ -271,8 +291,22 @@ internal sealed class ClusterFormation : IPeerGate
                 return !localState.Seeking && agreement.Decided is not null ? null
                     : formed.Own is { } id ? rejoin.WaitingFor(id)
                     : localState.Seeking ? "no member of the cluster is heard"
+                    : AwaitsCheck ? refusal
                     : agreement.Waiting;
             }
+        }
+    }
+
+    private bool MayForm => refusal is null && formed.MayForm(agreement.HeldId);
+
+    /// <summary>The host's check has ended.</summary>
+    /// <param name="obstacle">Why this member must not form a cluster; null: it may.</param>
+    public void Checked(string? obstacle)
+    {
+        lock (gate)
+        {
+            refusal = obstacle;
+            agreement.Allow(MayForm);
         }
     }
 
@@ -282,7 +316,7 @@ internal sealed class ClusterFormation : IPeerGate
         lock (gate)
         {
             formed.EndListening();
-            agreement.Allow(formed.MayForm(agreement.HeldId));
+            agreement.Allow(MayForm);
         }
     }
 
@@ -384,6 +418,15 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
+    /// <inheritdoc cref="HeardPeers.LevelOf"/>
+    public int LevelOf(MemberId member)
+    {
+        lock (gate)
+        {
+            return heard.LevelOf(member);
+        }
+    }
+
     /// <summary>The version of the protocol that this member speaks with another; 0: that one was not heard.</summary>
     public int VersionWith(MemberId peer)
     {
@@ -469,7 +512,7 @@ internal sealed class ClusterFormation : IPeerGate
         if (!cluster.IsFormed)
         {
             formed.Hear(theirs, isResponse);
-            agreement.Allow(formed.MayForm(agreement.HeldId));
+            agreement.Allow(MayForm);
             changed.Set();
             return;
         }

@@ -20,7 +20,7 @@ internal sealed record FirstSettings(IReadOnlyList<string> Offered, TimeSpan Rea
     public static string[] Of(Configuration configuration) =>
         [
             .. configuration
-                .Settings.Keys.Append(ClusterSettings.ReadLeases)
+                .Settings.Keys.Concat([ClusterSettings.ReadLeases, ClusterSettings.Level])
                 .Select(name => $"{name}={configuration.Setting(name)}"),
         ];
 
@@ -30,6 +30,21 @@ internal sealed record FirstSettings(IReadOnlyList<string> Offered, TimeSpan Rea
             (setting.Split('=', 2) is [var name, var value] ? configuration.WithSetting(name, value) : null)
             ?? configuration
         );
+
+    /// <summary>What is left of the offer where the list has the settings of a backup: a default replaces none of them.</summary>
+    /// <param name="restored">That list.</param>
+    /// <param name="chosen">The names of the settings that the operator has chosen.</param>
+    public FirstSettings Beside(Configuration restored, IReadOnlyList<string> chosen) =>
+        this with
+        {
+            Offered =
+            [
+                .. from setting in Offered
+                let name = setting.Split('=', 2)[0]
+                where chosen.Contains(name) || restored.Setting(name) is null
+                select setting,
+            ],
+        };
 
     /// <summary>What this member and all of these voters offer.</summary>
     public IEnumerable<string> AgreedWith(IEnumerable<PeerHello> voters) =>

@@ -28,20 +28,11 @@ internal sealed class HeardPeers(
     /// </summary>
     public long Version => Interlocked.Read(ref version);
 
-    /// <summary>
-    /// The newest level that all members speak; 0: not known. A member that is away may be on its way back to an older
-    /// version, so all must be there. One that has never come is checked when it comes.
-    /// </summary>
-    private int CommonLevel =>
-        cluster
-            .Known.Current.Members.Where(m => m.Id != cluster.Self.Id)
-            .Select(m =>
-                isUp(m.Id) && Find(m.Id) is { } hello ? hello.Speaks.Newest
-                : m.Incarnation == 0 ? FeatureLevel.Newest
-                : 0
-            )
-            .Append(FeatureLevel.Newest)
-            .Min();
+    /// <summary>The newest feature level that a member speaks; 0: it is not connected.</summary>
+    public int LevelOf(MemberId member) =>
+        member == cluster.Self.Id ? FeatureLevel.Newest
+        : isUp(member) && Find(member) is { } hello ? hello.Speaks.Newest
+        : 0;
 
     public PeerHello? Find(MemberId peer) => heard.GetValueOrDefault(peer);
 
@@ -149,17 +140,7 @@ internal sealed class HeardPeers(
         Configuration current = cluster.Known.Current;
         SortedSet<string> names = new(current.Members.Select(member => member.Name), StringComparer.Ordinal);
         Member[] members = [.. addresses.Improve(current.Members).Select(member => Improve(member, ownUrls, names))];
-        int level = Math.Max(current.FeatureLevel, CommonLevel);
-#if LOOM_MUTATIONS
-        level = Diagnostics.Mutations.On("N2-level-before-all-follow") ? FeatureLevel.Newest : level;
-#endif
-        return current.IsJoint || (level == current.FeatureLevel && members.SequenceEqual(current.Members))
-            ? null
-            : current with
-            {
-                Members = members,
-                FeatureLevel = level,
-            };
+        return current.IsJoint || members.SequenceEqual(current.Members) ? null : current with { Members = members };
     }
 
     private Member Improve(Member member, IReadOnlyList<string> ownUrls, SortedSet<string> names)

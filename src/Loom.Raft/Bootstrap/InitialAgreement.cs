@@ -78,6 +78,12 @@ internal sealed class InitialAgreement
     /// <summary>The initial configuration; final.</summary>
     public Configuration? Decided { get; private set; }
 
+    /// <summary>This member votes, and all that it waits for were heard without data.</summary>
+    public bool AreAllEmpty =>
+        votes
+        && awaited.Count == 0
+        && others.All(id => heard.TryGetValue(id, out Said? said) && said.Hello is { ClusterId: 0, Seeking: false });
+
     /// <summary>What formation waits for, in words.</summary>
     public string Waiting
     {

@@ -24,6 +24,9 @@ internal sealed record LocalMemberState(Member Self, IReadOnlyList<string> Clien
     /// </summary>
     public bool Listens { get; init; }
 
+    /// <summary>It proposes and forms nothing before <see cref="ClusterFormation.Checked"/> has let it (N6).</summary>
+    public bool NeedsCheck { get; init; }
+
     /// <inheritdoc cref="RaftNodeOptions.FormsWithStandbys"/>
     public bool FormsWithStandbys { get; init; }
 

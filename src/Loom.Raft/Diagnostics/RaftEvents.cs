@@ -63,10 +63,12 @@ internal static class RaftEvents
     public static readonly EventId SourceFound = new(2056, nameof(SourceFound));
     public static readonly EventId SourceLost = new(2057, nameof(SourceLost));
     public static readonly EventId ObserverFailed = new(2058, nameof(ObserverFailed));
-    public static readonly EventId FeatureLevelHeld = new(2059, nameof(FeatureLevelHeld));
     public static readonly EventId ObserverCapture = new(2060, nameof(ObserverCapture));
     public static readonly EventId VoteGiven = new(2070, nameof(VoteGiven));
     public static readonly EventId VoteKept = new(2071, nameof(VoteKept));
     public static readonly EventId LogDamaged = new(2072, nameof(LogDamaged));
     public static readonly EventId LogRepaired = new(2073, nameof(LogRepaired));
+    public static readonly EventId FeatureLevelRaised = new(2150, nameof(FeatureLevelRaised));
+    public static readonly EventId FormationRefused = new(2151, nameof(FormationRefused));
+    public static readonly EventId RestoredSettingsReplaced = new(2152, nameof(RestoredSettingsReplaced));
 }

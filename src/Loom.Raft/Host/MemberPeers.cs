@@ -143,12 +143,16 @@ internal sealed class MemberPeers
             && !directory.Identity.IsFormed
             && directory.Proposal is null
             && directory.Restored is null;
+        FirstSettings offer = new(options.FirstSettings, options.ElectionTimeout);
         LocalMemberState localState = new(self, [.. options.AdvertiseClientUrls])
         {
             Seeking = directory.Damage is not null || joinOnly,
             Listens = HasPort,
             FormsWithStandbys = options.FormsWithStandbys,
-            FirstSettings = new FirstSettings(options.FirstSettings, options.ElectionTimeout),
+            FirstSettings = directory.Restored is { } restored
+                ? offer.Beside(restored.List, options.ChosenSettings)
+                : offer,
+            NeedsCheck = options.FormationCheck is not null && directory is { Restored: null, Proposal: null },
             Listed = context.Options.InitialCluster,
             Proposal = directory.Proposal,
         };

@@ -23,6 +23,7 @@ internal sealed class MemberStart : IDisposable
     private readonly IReplicatedStateMachine machine;
     private readonly IPeerEvents events;
     private readonly MemberDirectory directory;
+    private readonly FormationCheck check;
     private volatile MemberPeers peers;
     private long formedAt;
     private long listenUntil;
@@ -39,6 +40,7 @@ internal sealed class MemberStart : IDisposable
         (this.context, log, this.machine, this.events) = (context, context.Log, machine, events);
         HostSettings settings = context.Settings;
         directory = MemberDirectory.Open(settings.Files, settings.Options, settings.Seed, settings.AcquireDirectory);
+        check = new FormationCheck(context);
         try
         {
             if (directory.Damage is null && directory.Identity.IsFormed)
@@ -119,6 +121,7 @@ internal sealed class MemberStart : IDisposable
             }
             bool isListening = Listen();
             ClusterFormation formation = peers.Formation;
+            bool isChecking = check.Advance(formation);
             if (formation.Decided is { } decided)
             {
                 _ = Interlocked.Exchange(ref formedAt, context.Now());
@@ -138,11 +141,11 @@ internal sealed class MemberStart : IDisposable
                 continue;
             }
             string? obstacle = formation.Problem;
-            if (obstacle != said && !formation.IsRefused)
+            if (obstacle != said && !formation.IsRefused && (obstacle is null || obstacle != check.Obstacle))
             {
                 context.PeerLog.LogInformation(RaftEvents.Forming, "Forming: {Problem}", said = obstacle);
             }
-            _ = context.Wake.Wait(isListening ? TickInterval : 1_000_000_000);
+            _ = context.Wake.Wait(isListening || isChecking ? TickInterval : 1_000_000_000);
         }
         return null;
     }
@@ -158,6 +161,7 @@ internal sealed class MemberStart : IDisposable
         {
             _ = context.TryClose("log", unused.Log.Dispose);
         }
+        check.Dispose();
         directory.Dispose();
     }
 
@@ -209,9 +213,14 @@ internal sealed class MemberStart : IDisposable
     /// </summary>
     private void FormAlone(CancellationToken cancellationToken)
     {
-        while (peers.HasPort && Listen())
+        while ((peers.HasPort && Listen()) || check.Advance(peers.Formation))
         {
             Check(cancellationToken);
+        }
+        if (!peers.HasPort && check.Obstacle is { } obstacle)
+        {
+            // No cluster can call this member, so it has nothing to wait for.
+            throw RaftException.CannotOpen($"This member forms no cluster: {obstacle}.");
         }
         if (peers.Formation.Decided is { } decided)
         {
@@ -346,6 +355,18 @@ internal sealed class MemberStart : IDisposable
 
     private RecoveredLog Form(Configuration initial)
     {
+        if (
+            directory.Restored is { List: var kept }
+            && FirstSettings.Of(kept).Except(FirstSettings.Of(initial), StringComparer.Ordinal).ToArray()
+                is [_, ..] lost
+        )
+        {
+            log.LogWarning(
+                RaftEvents.RestoredSettingsReplaced,
+                "The flags or options of the voters replace these settings of the backup: {Settings}. To bring one back, run: loom config set NAME VALUE",
+                string.Join(", ", lost)
+            );
+        }
         RecoveredLog made = found = directory.Form(initial);
         peers.Formation.Formed(directory.Identity.ClusterId, directory.Starts);
         log.LogInformation(

@@ -16,7 +16,7 @@ namespace Loom.Raft.Host;
 /// <param name="context">What all parts of the host share.</param>
 /// <param name="running">The replica.</param>
 /// <param name="autopilot">Moves the votes of lost members.</param>
-/// <param name="rpc">Asks the other members for the level of their observers, and hears of those that stop.</param>
+/// <param name="rpc">Hears of the members that stop.</param>
 internal sealed class MembershipTasks(
     HostContext context,
     RunningReplica running,
@@ -38,10 +38,10 @@ internal sealed class MembershipTasks(
     private readonly ILogger log = context.Log;
     private readonly List<PeerView> views = [];
     private readonly LeaderPlacementTask placement = new(context, running, autopilot.Members);
-    private readonly ObserverLevel observers = new(rpc, context.Log);
     private readonly DepartureTask departures = new(rpc, context.Now);
     private ConfigurationAt adopted;
     private bool adoptedIsCommitted;
+    private int level = running.Replica.Core.Configuration.FeatureLevel;
     private long targetsVersion;
     private long improveAt;
     private long improvedVersion = -1;
@@ -77,6 +77,7 @@ internal sealed class MembershipTasks(
             {
                 // A member that has just been pinned may come in now (E1).
                 running.Peers.Transport.Redial();
+                NoteLevel(newest.Configuration.FeatureLevel);
             }
             core.MayVote = directory.Identity.MayVoteIn(configuration);
         }
@@ -93,6 +94,19 @@ internal sealed class MembershipTasks(
         else if (!core.Leader.IsNone)
         {
             formation.Acknowledged(core.Leader, core.LeaderHolds);
+        }
+    }
+
+    private void NoteLevel(int committed)
+    {
+        if (committed > level)
+        {
+            level = committed;
+            log.LogInformation(
+                RaftEvents.FeatureLevelRaised,
+                "The feature level of the cluster is now {Level}. Older versions of Loom cannot use its data or its new backups any more",
+                committed
+            );
         }
     }
 
@@ -192,8 +206,7 @@ internal sealed class MembershipTasks(
         }
         placement.Tick();
         long version = formation.Version;
-        // What holds the level back (a member that is away, an observer) ends without a new version.
-        if (version == improvedVersion && core.Configuration.FeatureLevel == FeatureLevel.Newest)
+        if (version == improvedVersion)
         {
             return;
         }
@@ -201,9 +214,9 @@ internal sealed class MembershipTasks(
         {
             improvedVersion = version;
         }
-        else if (observers.Limit(better, adopted.Configuration, at) is { } next)
+        else
         {
-            context.Inbox.Post(new ConfigurationRequested(adopted, next));
+            context.Inbox.Post(new ConfigurationRequested(adopted, better));
         }
     }
 

@@ -133,6 +133,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             Observers = Feed.Thread.Observers,
             LacksSource = lacksSource,
             Problem = status.Problem ?? (lacksSource ? NoSource : null),
+            ObserverLevel = Feed.Thread.Level is < int.MaxValue and int level ? level : 0,
         };
     }
 

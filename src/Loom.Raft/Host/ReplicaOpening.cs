@@ -167,6 +167,7 @@ internal sealed class ReplicaOpening(
                 Seed = context.Settings.Seed ^ 0xB5026F5AA96619E9,
                 ClusterId = identity.ClusterId,
                 HeartbeatInterval = context.Options.HeartbeatInterval.Ticks * 100,
+                LevelOf = peers.Formation.LevelOf,
                 ElectionTimeout = context.Options.ElectionTimeout.Ticks * 100,
                 MaxProposalBytes = context.Options.MaxProposalBytes,
                 SnapshotCatchUpEntries = context.Options.SnapshotCatchUpEntries,

@@ -1,17 +1,19 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using Loom.Platform;
 using Loom.Raft.Options;
 
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// The settings of a configuration, as text by name (E13). This library acts on the five that are named here. It only
+/// The settings of a configuration, as text by name (E13). This library acts on the six that are named here. It only
 /// keeps the others, for the state machine. Names and texts are in the log: never change their meaning.
 /// </summary>
 internal static class ClusterSettings
 {
     public const string ReadLeases = "read-leases";
     public const string Goal = "placement-goal";
+    public const string Level = "feature-level";
     public const string FailoverDelay = "autopilot-failover-delay";
     public const string RemovalDelay = "autopilot-removal-delay";
     public const string PreferredDatacenters = "preferred-datacenters";
@@ -37,6 +39,7 @@ internal static class ClusterSettings
         {
             ReadLeases => DurationOrOff(configuration.ReadLeaseDuration),
             Goal => Text(configuration.Goal),
+            Level => Text(configuration.FeatureLevel),
             _ => configuration.Settings.GetValueOrDefault(name),
         };
 
@@ -47,6 +50,7 @@ internal static class ClusterSettings
             (Goal, Majority) => configuration with { Goal = PlacementGoal.Majority },
             (Goal, TwoDatacenters) => configuration with { Goal = PlacementGoal.TwoDatacenters },
             (Goal, _) => null,
+            (Level, _) => SpokenLevel(value) is { } level ? configuration with { FeatureLevel = level } : null,
             (ReadLeases, _) => Duration(value) is { } duration && duration <= LongestReadLease
                 ? configuration with
                 {
@@ -76,6 +80,16 @@ internal static class ClusterSettings
     ) => configuration.Setting(PreferredDatacenters) is { } text ? Names(text) : own;
 
     public static string Text(PlacementGoal goal) => goal == PlacementGoal.TwoDatacenters ? TwoDatacenters : Majority;
+
+    public static string Text(int level) => level.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>Null: the text is no feature level that this process speaks.</summary>
+    public static int? SpokenLevel(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int level)
+        && level >= FeatureLevel.First
+        && level <= FeatureLevel.Newest
+            ? level
+            : null;
 
     public static string DurationOrOff(TimeSpan value) => value == TimeSpan.Zero ? Off : GoDuration.Write(value);
 

@@ -18,8 +18,8 @@ public sealed record Configuration(
 )
 {
     /// <summary>
-    /// Version of the protocol between members that all members follow, and of what may stand in the log. It rises by
-    /// itself when every member can follow, and never falls.
+    /// Version of the protocol between members that all members follow, and of what may stand in the log. It rises
+    /// only when a caller changes the setting "feature-level", and never falls.
     /// </summary>
     public int FeatureLevel { get; init; } = Model.FeatureLevel.First;
 

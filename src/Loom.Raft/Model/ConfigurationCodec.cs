@@ -88,7 +88,8 @@ internal static class ConfigurationCodec
         if (level > FeatureLevel.Newest)
         {
             throw new InvalidDataException(
-                $"the cluster uses version {level} of the protocol between members, and this version of Loom speaks {FeatureLevel.Newest}: install a newer version"
+                $"the cluster has the feature level {level}, and this version of Loom speaks {FeatureLevel.Newest}: install a newer version",
+                new NewerLevelException()
             );
         }
 

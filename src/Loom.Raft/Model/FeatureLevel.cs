@@ -7,7 +7,7 @@ namespace Loom.Raft.Model;
 /// </summary>
 internal static class FeatureLevel
 {
-    /// <summary>Every cluster forms at this level. So far it is the only one.</summary>
+    /// <summary>A cluster forms at this level if its voters differ in their newest. So far it is the only one.</summary>
     public const int First = 1;
 
     /// <summary>A level that no release has. Tests upgrade to it, so that upgrades work before one is needed.</summary>

@@ -169,6 +169,7 @@ internal static class InitialConfiguration
         {
             Members = [.. configuration.Members.Select(m => m with { Incarnation = 0, ClientUrls = [] })],
             ReadLeaseDuration = TimeSpan.Zero,
+            FeatureLevel = FeatureLevel.First,
             Settings = ClusterSettings.None,
         };
 

@@ -38,4 +38,7 @@ public enum MembershipRefusal : byte
 
     /// <summary>The caller asked an observer. Only a member takes a change; the message names one.</summary>
     AskedObserver = 12,
+
+    /// <summary>The feature level cannot rise: a member or an observer is older, or a member is not connected.</summary>
+    OlderVersion = 13,
 }

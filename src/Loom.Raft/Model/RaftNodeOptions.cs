@@ -136,6 +136,18 @@ public sealed class RaftNodeOptions
     internal IReadOnlyList<string> FirstSettings { get; set; } = [];
 
     /// <summary>
+    /// The names of the <see cref="FirstSettings"/> that the operator has chosen. Only these replace the values of a
+    /// backup (S8). Default empty.
+    /// </summary>
+    internal IReadOnlyList<string> ChosenSettings { get; set; } = [];
+
+    /// <summary>
+    /// Says why an empty directory must not form a cluster, or gives null (N6). It is asked when all voters have turned out
+    /// to be empty, and again after each refusal. Default null: it may.
+    /// </summary>
+    internal Func<CancellationToken, Task<string?>>? FormationCheck { get; set; }
+
+    /// <summary>
     /// For tests: frames received from a datacenter are held, in order per peer, for this time (the demo's WAN).
     /// Default empty.
     /// </summary>

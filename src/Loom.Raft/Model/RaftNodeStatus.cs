@@ -35,6 +35,9 @@ public sealed record RaftNodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Observers { get; init; }
 
+    /// <summary>The newest feature level that all of these observers speak; 0: there is none.</summary>
+    internal int ObserverLevel { get; init; }
+
     /// <summary>Last index in the log here.</summary>
     public long LastIndex { get; init; }
 

@@ -18,6 +18,9 @@ internal sealed record ReplicaOptions
 
     public required ulong ClusterId { get; init; }
 
+    /// <summary>The newest feature level that a member speaks, by its hello; 0: it is not connected.</summary>
+    public Func<MemberId, int> LevelOf { get; init; } = static _ => 0;
+
     public long HeartbeatInterval { get; init; } = RaftOptionTable.HeartbeatInterval.Default.Ticks * 100;
 
     public long ElectionTimeout { get; init; } = RaftOptionTable.ElectionTimeout.Default.Ticks * 100;

@@ -171,7 +171,9 @@ internal sealed class MembershipRequests(
 
         List<MemberId> missing = [];
         core.MissingMembers(missing);
-        planned = planned.Prove(newest.Configuration, missing, change.AcceptRisk);
+        planned = planned
+            .Prove(newest.Configuration, missing, change.AcceptRisk)
+            .ProveLevel(newest.Configuration, options.LevelOf);
         if (planned.Wanted is null)
         {
             return new MembershipOutcome(0, planned.Refusal, planned.Reason);

@@ -82,7 +82,9 @@ internal static class SnapshotManifestCodec
         catch (InvalidDataException e)
         {
             throw new RaftException(
-                IsOfOtherVersion(bytes) ? RaftErrorCode.CannotOpen : RaftErrorCode.Corruption,
+                IsOfOtherVersion(bytes) || e.InnerException is NewerLevelException
+                    ? RaftErrorCode.CannotOpen
+                    : RaftErrorCode.Corruption,
                 $"The snapshot cannot be read: {e.Message}.",
                 inner: e
             );

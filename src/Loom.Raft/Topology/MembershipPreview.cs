@@ -47,13 +47,19 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
         PlannedChange planned = MembershipPlan.UnknownOf(current, change)
             ?? new MembershipPlan(current, IsInStep) { IsDead = IsDead }
                 .Apply(change)
-                .Prove(current, missing, change.AcceptRisk);
+                .Prove(current, missing, change.AcceptRisk)
+                .ProveLevel(current, LevelOf);
         return planned.Wanted is { } wanted
             ? new MembershipPreview(wanted, FurtherLosses.Sentence(wanted, missing, noQuorum: false, status.CutLinks))
             : throw new MembershipRefusedException(planned.Refusal, planned.Reason);
 
         // Only the leader knows for how long.
         bool IsDead(MemberId id) => missing.Contains(id) && status.Peers.Any(p => p.Id == id && !p.Connected);
+
+        int LevelOf(MemberId id) =>
+            id == status.MemberId
+                ? status.ProtocolVersion
+                : status.Peers.FirstOrDefault(p => p.Id == id && p.Connected)?.ProtocolVersion ?? 0;
 
         bool IsInStep(MemberId id) =>
             status.Role != NodeRole.Leader

@@ -3,7 +3,7 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Topology;
 
-/// <summary>What the change of one setting makes of a configuration, and whether a new goal is safe (E13).</summary>
+/// <summary>What the change of one setting makes of a configuration, and whether a new goal or level is safe (E13).</summary>
 internal static class SettingPlan
 {
     /// <summary>The configuration that has this value, or the refusal.</summary>
@@ -14,6 +14,18 @@ internal static class SettingPlan
             return PlannedChange.Refused(
                 MembershipRefusal.Invalid,
                 $"a configuration cannot hold this value of {name}"
+            );
+        }
+
+        bool falls = wanted.FeatureLevel < current.FeatureLevel;
+#if LOOM_MUTATIONS
+        falls &= !Diagnostics.Mutations.On("N2-level-falls");
+#endif
+        if (falls)
+        {
+            return PlannedChange.Refused(
+                MembershipRefusal.Invalid,
+                $"the feature level is {current.FeatureLevel}, and never falls; to go back, restore a backup from before the raise"
             );
         }
 
@@ -29,6 +41,42 @@ internal static class SettingPlan
                 MembershipRefusal.NoQuorumLeft,
                 "all voters stand in one datacenter, so nothing could be written afterwards; add a voter in another datacenter first"
             );
+    }
+
+    /// <summary>The same change, or its refusal because a member may not speak its feature level (0030).</summary>
+    /// <param name="planned">The change.</param>
+    /// <param name="current">The configuration in force.</param>
+    /// <param name="levelOf">The newest level that a member speaks; 0: it is not connected.</param>
+    public static PlannedChange ProveLevel(
+        this PlannedChange planned,
+        Configuration current,
+        Func<MemberId, int> levelOf
+    )
+    {
+        if (planned.Wanted is not { FeatureLevel: int level } || level <= current.FeatureLevel)
+        {
+            return planned;
+        }
+
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("N2-level-before-all-follow"))
+        {
+            return planned;
+        }
+#endif
+        // A member that is away may be on its way back to an older version. One that has never come is checked when it comes.
+        string[] obstacles =
+        [
+            .. from member in current.Members
+            let spoken = levelOf(member.Id)
+            where spoken < level && (spoken > 0 || member.Incarnation != 0)
+            select spoken > 0
+                ? $"{member.Label} runs an older version of Loom, so upgrade it first"
+                : $"{member.Label} is not connected and may be older, so start or remove it first",
+        ];
+        return obstacles.Length == 0
+            ? planned
+            : PlannedChange.Refused(MembershipRefusal.OlderVersion, string.Join("; ", obstacles));
     }
 
     /// <summary>The change to another goal, or its refusal by E7 or E10.</summary>

@@ -39,7 +39,11 @@ internal static class StoreSettings
             MaxTransactionOperations = limits.MaxTxnOperations,
             AutoCompactionPeriod = compactionPeriod,
             AutoCompactionRevisions = compactionRevisions,
-            BackupStorage = BackupStorage(sources),
+            BackupStorage = Storage(sources, "backup-url", url => new LoomS3Storage(url)),
+            RestoreStorage = Storage(sources, "restore-from", text =>
+                text.Contains("://", StringComparison.Ordinal) ? LoomS3Storage.OfObject(text).Storage : null
+            ),
+            HasFlag = sources.IsGiven,
             TestPeerDelays = Delays(sources),
         };
         StoreFlags.Read(sources, options);
@@ -62,18 +66,15 @@ internal static class StoreSettings
         return options;
     }
 
-    private static LoomS3Storage? BackupStorage(SettingSources sources)
+    private static LoomS3Storage? Storage(SettingSources sources, string flag, Func<string, LoomS3Storage?> parse)
     {
         try
         {
-            return sources.Text("backup-url") is { Length: > 0 } url ? new LoomS3Storage(url) : null;
+            return sources.Text(flag) is { Length: > 0 } url ? parse(url) : null;
         }
         catch (FormatException exception)
         {
-            throw new ConfigurationException(
-                $"--backup-url cannot be used{sources.Origin("backup-url")}",
-                exception.Message
-            );
+            throw new ConfigurationException($"--{flag} cannot be used{sources.Origin(flag)}", exception.Message);
         }
     }
 

@@ -182,7 +182,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             Audit?.Write();
             Publish();
             Tokens.Advance(entries[^1].ClusterTime);
-            Trimming.Advance(entries[^1].ClusterTime);
+            Trimming.Advance();
             Trimming.Step(TrimPerBatch);
         }
     }

@@ -16,7 +16,6 @@ internal sealed class StateTrimming
     private StateGeneration state;
     private Compaction compaction;
     private GenerationOwner owner;
-    private long clusterTime;
 
     /// <param name="writer">The applier's lock.</param>
     /// <param name="state">The first state.</param>
@@ -31,6 +30,9 @@ internal sealed class StateTrimming
     /// Called when a compaction begins, on the applier's thread, or may go on, on any thread; must only signal.
     /// </summary>
     public Action? MayGoOn { get; set; }
+
+    /// <summary>The host's monotonic clock in ns, by which captures grow old. By default they never do.</summary>
+    public Func<long> Now { get; set; } = static () => 0;
 
     /// <summary>The last compaction whose versions are gone. Any thread.</summary>
     public long Done => compaction.Done;
@@ -56,18 +58,17 @@ internal sealed class StateTrimming
         MayGoOn?.Invoke();
     }
 
-    /// <summary>The applier: an entry of this time was applied. A capture that has become too old ends.</summary>
-    public void Advance(long time)
+    /// <summary>The applier: a batch was applied. A capture that has become too old ends.</summary>
+    public void Advance()
     {
-        clusterTime = time;
-        if (captures.Expire(time))
+        if (captures.Any && captures.Expire(Now()))
         {
             MayGoOn?.Invoke();
         }
     }
 
     /// <summary>The applier: trims nothing until the capture has ended.</summary>
-    public void WaitFor(StateSnapshot capture) => captures.Add(capture, clusterTime);
+    public void WaitFor(StateSnapshot capture) => captures.Add(capture, Now());
 
     /// <summary>The reader of a capture has closed it. Any thread.</summary>
     public void GoOnWithout(StateSnapshot capture)

@@ -74,12 +74,7 @@ internal readonly record struct AuditChange(
         IEnumerable<string> all = members.Members.Select(member =>
             $"{member.Name}@{member.Datacenter} {Lower(member.Role)} {member.Id} {string.Join(' ', member.PeerUrls)}"
         );
-        (string, string)[] list =
-        [
-            ("members", string.Join(", ", all)),
-            ("feature_level", Number(members.FeatureLevel)),
-            .. Settings(members),
-        ];
+        (string, string)[] list = [("members", string.Join(", ", all)), .. Settings(members)];
         return new AuditChange(
             "members",
             AuditActor.Unknown,

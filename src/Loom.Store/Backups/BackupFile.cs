@@ -68,6 +68,7 @@ internal static class BackupFile
                 );
             }
 
+            RequireName(source, backup.Report);
             return keyId is null
                 ? backup
                 : backup with
@@ -79,6 +80,16 @@ internal static class BackupFile
         {
             throw NodeErrors.OfBackup(source.Path, exception);
         }
+    }
+
+    /// <summary>What a backup says of itself at its start. The rest is not read, and not checked.</summary>
+    /// <exception cref="RaftException">CannotOpen: the keys do not fit, or a newer version made it. Corruption: the start
+    /// is damaged.</exception>
+    public static (ulong Cluster, long Revision, long Keys) ReadStart(BackupSource source, LoomBackupKeys? keys)
+    {
+        using Stream archive = OpenArchive(source, keys, out _);
+        using BackupReader reader = new(archive);
+        return (reader.Description.ClusterId, reader.Header.State.Revision, reader.Header.LiveKeys);
     }
 
     /// <summary>The archive in a file, decrypted while it is read.</summary>
@@ -157,6 +168,21 @@ internal static class BackupFile
         }
 
         return new FileStream(path, options);
+    }
+
+    /// <summary>Lists and retention believe the name. So a wrong one makes an old backup look like the newest.</summary>
+    private static void RequireName(BackupSource source, LoomBackupReport found)
+    {
+        if (
+            BackupName.Parse(source.Name) is { } name
+            && name with { Cluster = found.ClusterId, Revision = found.Revision.Number, Keys = found.Keys } is var right
+            && right != name
+        )
+        {
+            throw RaftException.Corruption(
+                $"The backup is not what its name says: it has revision {right.Revision} of the cluster {right.Cluster:x}, with {right.Keys} keys. Use another backup, or rename it to {right}."
+            );
+        }
     }
 
     private static byte[] KeyFor(string id, LoomBackupKeys? keys) =>

@@ -23,7 +23,7 @@ internal sealed class BackupFolder(string directory) : LoomBackupStorage
     internal override string PathOf(string name) => Path.Combine(directory, name);
 
     internal override List<StoredFile> List(CancellationToken cancellationToken) =>
-        IsMadeOnDemand && !Directory.Exists(directory)
+        IsMadeOnDemand && ParentIfMissing() is not null
             ? []
             :
             [
@@ -96,25 +96,28 @@ internal sealed class BackupFolder(string directory) : LoomBackupStorage
         }
     }
 
-    /// <summary>A missing parent is the sign of a share that is not mounted. Backups would lie on the local disk then.</summary>
-    private void CreateFolder()
+    /// <summary>
+    /// Null: the folder exists. A missing parent is the sign of a share that is not mounted. It may hold backups, and new
+    /// ones would lie on the local disk.
+    /// </summary>
+    private string? ParentIfMissing()
     {
         string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
-        if (Directory.Exists(folder))
-        {
-            return;
-        }
-
-        string parent = Path.GetDirectoryName(folder)!;
-        if (!Directory.Exists(parent))
-        {
-            throw new DirectoryNotFoundException(
+        string? parent = Directory.Exists(folder) ? null : Path.GetDirectoryName(folder);
+        return parent is null || Directory.Exists(parent)
+            ? parent
+            : throw new DirectoryNotFoundException(
                 $"The folder {parent} does not exist, and this member makes only the last part of the path. Mount it, or make it."
             );
-        }
+    }
 
-        Posix.CreatePrivateDirectory(folder);
-        Posix.FlushDirectory(parent);
+    private void CreateFolder()
+    {
+        if (ParentIfMissing() is { } parent)
+        {
+            Posix.CreatePrivateDirectory(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)));
+            Posix.FlushDirectory(parent);
+        }
     }
 
     private void RequireSpace(long bytes)

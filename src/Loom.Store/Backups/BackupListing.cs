@@ -1,3 +1,4 @@
+using Loom.Raft;
 using Loom.Store.Model;
 
 namespace Loom.Store.Backups;
@@ -5,43 +6,94 @@ namespace Loom.Store.Backups;
 /// <summary>Finds the backups in a storage, for people.</summary>
 internal static class BackupListing
 {
-    public static List<LoomBackupFile> Of(LoomBackupStorage storage, CancellationToken cancellationToken) =>
+    /// <summary>Oldest first. The keys tell what an encrypted backup holds that has a name of its own.</summary>
+    public static List<LoomBackupFile> Of(
+        LoomBackupStorage storage,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    ) =>
         [
             .. storage
                 .List(cancellationToken)
                 .Where(file => !file.Name.EndsWith(BackupPart.Suffix, StringComparison.Ordinal))
-                .Select(file => Describe(storage, file, cancellationToken))
+                .Select(file => Describe(storage, file, keys, cancellationToken))
                 .OfType<LoomBackupFile>()
                 .OrderBy(file => file.Time)
                 .ThenBy(file => file.Path, StringComparer.Ordinal),
         ];
 
+    /// <summary>
+    /// The backups whose cluster is known. It opens no file whose name tells that: another member may have written it for
+    /// its owner only.
+    /// </summary>
+    public static List<LoomBackupFile> Identified(
+        LoomBackupStorage storage,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    ) =>
+        [
+            .. from file in storage.List(cancellationToken)
+            where !file.Name.EndsWith(BackupPart.Suffix, StringComparison.Ordinal)
+            let backup = BackupName.Parse(file.Name) is { } name
+                ? Named(storage, file, name)
+                : Describe(storage, file, keys, cancellationToken)
+            where backup?.ClusterId is not null
+            select backup,
+        ];
+
+    /// <summary>The scheduled backups in the folder or prefix of this one, by their names.</summary>
+    public static List<LoomBackupFile> Beside(
+        LoomBackupStorage storage,
+        string name,
+        CancellationToken cancellationToken
+    )
+    {
+        LoomBackupStorage place =
+            storage is BackupFolder
+                ? new BackupFolder(Path.GetDirectoryName(Path.GetFullPath(storage.PathOf(name)))!)
+                : storage;
+        return
+        [
+            .. from file in place.List(cancellationToken)
+            let parsed = BackupName.Parse(file.Name)
+            where parsed is not null
+            select Named(place, file, parsed),
+        ];
+    }
+
+    /// <summary>
+    /// Of the cluster that wrote last, the backup with the highest revision. Its time alone does not tell: a clock can be
+    /// wrong, and a copy of an old file is new.
+    /// </summary>
+    public static LoomBackupFile? Newest(IReadOnlyList<LoomBackupFile> files) =>
+        files.MaxBy(file => file.Time) is { } last
+            ? files.Where(file => file.ClusterId == last.ClusterId).MaxBy(file => (file.Revision?.Number, file.Time))
+            : null;
+
     /// <summary>A file with the name of a scheduled backup is listed also when it is damaged: a test must find that.</summary>
     private static LoomBackupFile? Describe(
         LoomBackupStorage storage,
         StoredFile file,
+        LoomBackupKeys? keys,
         CancellationToken cancellationToken
     )
     {
-        BackupName? name = BackupName.Parse(file.Name);
         try
         {
             // A pipe has no length, and opening it would wait for a writer.
             string? keyId = null;
             bool isBackup =
                 file.Bytes > 0 && BackupFile.BeginsAsBackup(storage, file.Name, out keyId, cancellationToken);
-            return isBackup || name is not null
-                ? new LoomBackupFile
-                {
-                    Path = storage.PathOf(file.Name),
-                    Name = file.Name,
-                    Bytes = file.Bytes,
-                    Time = name?.Time ?? file.Written,
-                    Member = name?.Member,
-                    ClusterId = name?.Cluster,
-                    Revision = name?.Revision is long revision ? new Revision(revision) : null,
-                    KeyId = keyId,
-                }
+            return BackupName.Parse(file.Name) is { } name ? Named(storage, file, name) with { KeyId = keyId }
+                : isBackup
+                    ? WithStart(
+                        Unnamed(storage, file) with
+                        {
+                            KeyId = keyId,
+                        },
+                        storage.SourceOf(file.Name, cancellationToken),
+                        keyId is null ? null : keys
+                    )
                 : null;
         }
         catch (Exception exception)
@@ -49,6 +101,39 @@ internal static class BackupListing
         {
             // Retention has deleted it a moment ago, or it is the file of another program.
             return null;
+        }
+    }
+
+    private static LoomBackupFile Unnamed(LoomBackupStorage storage, StoredFile file) =>
+        new()
+        {
+            Path = storage.PathOf(file.Name),
+            Name = file.Name,
+            Bytes = file.Bytes,
+            Time = file.Written,
+        };
+
+    private static LoomBackupFile Named(LoomBackupStorage storage, StoredFile file, BackupName name) =>
+        Unnamed(storage, file) with
+        {
+            Time = name.Time,
+            Member = name.Member,
+            ClusterId = name.Cluster,
+            Revision = new Revision(name.Revision),
+            Keys = name.Keys,
+        };
+
+    private static LoomBackupFile WithStart(LoomBackupFile file, BackupSource source, LoomBackupKeys? keys)
+    {
+        try
+        {
+            (ulong cluster, long revision, long live) = BackupFile.ReadStart(source, keys);
+            return file with { ClusterId = cluster, Revision = new Revision(revision), Keys = live };
+        }
+        catch (RaftException)
+        {
+            // The key is missing, or a test will say what is wrong.
+            return file;
         }
     }
 

@@ -4,14 +4,15 @@ using System.Text.RegularExpressions;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// The name of a scheduled backup: <c>loom-MEMBER-CLUSTER-TIME-rREVISION.backup</c>. It says whose file it is, so
-/// members and clusters can share a folder.
+/// The name of a scheduled backup: <c>loom-MEMBER-CLUSTER-TIME-kKEYS-rREVISION.backup</c>. It says whose file it is, so
+/// members can share a folder. A list reads it without the key of the file.
 /// </summary>
 /// <param name="Member">The name of the member.</param>
 /// <param name="Cluster">The id of its cluster.</param>
 /// <param name="Time">When the backup began. The name keeps whole seconds, in UTC.</param>
 /// <param name="Revision">The revision of the state.</param>
-internal sealed partial record BackupName(string Member, ulong Cluster, DateTimeOffset Time, long Revision)
+/// <param name="Keys">Its live keys.</param>
+internal sealed partial record BackupName(string Member, ulong Cluster, DateTimeOffset Time, long Revision, long Keys)
 {
     private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
 
@@ -22,6 +23,7 @@ internal sealed partial record BackupName(string Member, ulong Cluster, DateTime
         if (
             Pattern().Match(name) is not { Success: true, Groups: var parts }
             || !long.TryParse(parts["revision"].Value, invariant, out long revision)
+            || !long.TryParse(parts["keys"].Value, invariant, out long keys)
             || !DateTimeOffset.TryParseExact(
                 parts["time"].Value,
                 TimeFormat,
@@ -35,18 +37,18 @@ internal sealed partial record BackupName(string Member, ulong Cluster, DateTime
         }
 
         ulong cluster = ulong.Parse(parts["cluster"].Value, NumberStyles.HexNumber, invariant);
-        BackupName parsed = new(Uri.UnescapeDataString(parts["member"].Value), cluster, time, revision);
+        BackupName parsed = new(Uri.UnescapeDataString(parts["member"].Value), cluster, time, revision, keys);
         return parsed.ToString() == name ? parsed : null;
     }
 
     public override string ToString() =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"loom-{Uri.EscapeDataString(Member)}-{Cluster:x16}-{Time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture)}-r{Revision}.backup"
+            $"loom-{Uri.EscapeDataString(Member)}-{Cluster:x16}-{Time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture)}-k{Keys}-r{Revision}.backup"
         );
 
     [GeneratedRegex(
-        @"^loom-(?<member>.+)-(?<cluster>[0-9a-f]{16})-(?<time>[0-9]{8}T[0-9]{6}Z)-r(?<revision>[0-9]+)\.backup$"
+        @"^loom-(?<member>.+)-(?<cluster>[0-9a-f]{16})-(?<time>[0-9]{8}T[0-9]{6}Z)-k(?<keys>[0-9]+)-r(?<revision>[0-9]+)\.backup$"
     )]
     private static partial Regex Pattern();
 }

@@ -18,11 +18,14 @@ public sealed record LoomBackupFile
     /// <summary>The member that wrote it; null: the file has not the name of a scheduled backup.</summary>
     public string? Member { get; init; }
 
-    /// <summary>The cluster that it is of; null as for <see cref="Member"/>.</summary>
+    /// <summary>The cluster that it is of; null: its name does not tell, and it is encrypted or damaged.</summary>
     public ulong? ClusterId { get; init; }
 
-    /// <summary>The revision of its state; null as for <see cref="Member"/>.</summary>
+    /// <summary>The revision of its state; null as for <see cref="ClusterId"/>.</summary>
     public Revision? Revision { get; init; }
+
+    /// <summary>Its live keys; null as for <see cref="ClusterId"/>.</summary>
+    public long? Keys { get; init; }
 
     /// <summary>The key that encrypts it (<see cref="LoomBackupKeys.Ids"/>); null: it names no key.</summary>
     public string? KeyId { get; init; }

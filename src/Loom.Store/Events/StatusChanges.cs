@@ -88,7 +88,8 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
     private void CompareSettings(Configuration before, Configuration now)
     {
         // The first values equal the member's own options, and are no change. One look may find a later value already.
-        foreach (SharedSetting setting in SharedSetting.All)
+        // The node itself logs a new feature level.
+        foreach (SharedSetting setting in SharedSetting.All.Where(one => one != SharedSetting.Level))
         {
             string name = setting.Name;
             bool isChanged = !before.Settings.IsEmpty || SharedSetting.Differing(now, own).Contains(setting);

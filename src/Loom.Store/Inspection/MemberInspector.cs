@@ -89,6 +89,7 @@ internal sealed class MemberInspector : IDisposable
         root.UsersEnabled = replica.Machine.IsAwaited ? null : replica.Machine.Current.Auth.State.IsEnabled;
         root.OpenPeerUrls = OwnSettings.OpenPeerUrls(replica.Options, status);
         root.IsImporting = status.Warnings.Contains(NodeErrors.ImportRuns);
+        (root.LastBackup, root.BackupProblem) = (replica.LastBackup(), replica.BackupProblem());
         return ReportJson.Write(Report(status) with { Root = root });
     }
 
@@ -109,8 +110,6 @@ internal sealed class MemberInspector : IDisposable
             LostValues = damage.NamesOf(isHistory: false),
             LostHistory = damage.NamesOf(isHistory: true),
             CopiesMayBeLeft = !damage.AllResponded,
-            LastBackup = replica.LastBackup(),
-            BackupProblem = replica.BackupProblem(),
             Port = Port?.Examine(),
         };
     }

@@ -83,6 +83,9 @@ internal sealed record MemberReport
     /// <summary>How many observers this member feeds.</summary>
     public int Observers { get; set; }
 
+    /// <summary>The newest feature level that all of these observers speak; 0: there is none.</summary>
+    public int ObserverLevel { get; set; }
+
     /// <summary>An observer is not among the <see cref="Members"/>, and knows nothing of their connections.</summary>
     public bool IsObserver { get; set; }
 

@@ -42,6 +42,7 @@ internal static class MemberReports
             LocalReadsLastMinute = load.LocalReads,
             LeaderReadsLastMinute = load.LeaderReads,
             Observers = raft.Observers,
+            ObserverLevel = raft.ObserverLevel,
             IsObserver = raft.IsObserver,
             SourceId = raft.Source.Value,
             Copy = raft.Snapshot is { } copy ? new CopyReport(copy.Bytes, copy.EstimatedBytes) : null,

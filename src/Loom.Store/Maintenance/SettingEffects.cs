@@ -19,6 +19,8 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
     public string Of(SharedSetting setting) =>
         setting == SharedSetting.ReadLeases ? ReadLeases()
         : setting == SharedSetting.Goal ? Goal()
+        : setting == SharedSetting.Level
+            ? $"The cluster uses the features of level {after.FeatureLevel}. {NodeErrors.NoWayBack}"
         : setting == SharedSetting.Quota ? Quota(then.EffectiveQuotaBytes)
         : setting == SharedSetting.History ? History()
         : setting == SharedSetting.FailoverDelay ? FailoverDelay(then.AutopilotFailoverDelay)

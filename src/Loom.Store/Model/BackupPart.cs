@@ -24,7 +24,11 @@ internal abstract class BackupPart : ForwardOnlyStream
 }
 
 /// <summary>The bytes of a backup, which can be read more than once.</summary>
-internal sealed record BackupSource(string Path, Func<Stream> Open, Func<long> Length);
+internal sealed record BackupSource(string Path, Func<Stream> Open, Func<long> Length)
+{
+    /// <summary>Without its folder or prefix.</summary>
+    public string Name { get; init; } = "";
+}
 
 /// <summary>A file or an object in a <see cref="LoomBackupStorage"/>.</summary>
 internal sealed record StoredFile(string Name, long Bytes, DateTimeOffset Written, bool IsLink = false);

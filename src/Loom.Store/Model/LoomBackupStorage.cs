@@ -44,5 +44,8 @@ public abstract class LoomBackupStorage
     internal abstract void Delete(string name, CancellationToken cancellationToken);
 
     internal BackupSource SourceOf(string name, CancellationToken cancellationToken) =>
-        new(PathOf(name), () => OpenRead(name, null, cancellationToken), () => LengthOf(name, cancellationToken));
+        new(PathOf(name), () => OpenRead(name, null, cancellationToken), () => LengthOf(name, cancellationToken))
+        {
+            Name = Path.GetFileName(name),
+        };
 }

@@ -257,7 +257,8 @@ public sealed class LoomOptions
     /// <summary>
     /// When this member writes a backup into <see cref="BackupDirectory"/> or <see cref="BackupStorage"/>: an interval such as <c>6h</c>, or a cron
     /// expression in UTC such as <c>30 2 * * *</c>. A member without a backup, or one that missed a time, takes one when
-    /// it opens. A member without a quorum takes none. Default "": no scheduled backups.
+    /// it opens. A member without a quorum takes none. With <c>off</c> it takes none either, but knows their place: it
+    /// forms no empty cluster beside them. Default "": no scheduled backups.
     /// </summary>
     public string BackupSchedule { get; set; } = "";
 
@@ -290,6 +291,25 @@ public sealed class LoomOptions
     /// Default 0; 0 to 10000.
     /// </summary>
     public int BackupKeepDays { get; set; }
+
+    /// <summary>
+    /// A backup from which the open fills <see cref="DataDirectory"/>, if that holds no data: a path, or the URL of an
+    /// object in <see cref="BackupStorage"/>. Give all voters the same. They form a new cluster, as after
+    /// <c>LoomBackup.Restore</c>. A backup is not restored again once a later cluster has left backups beside it. Default "".
+    /// </summary>
+    public string RestoreFrom { get; set; } = "";
+
+    /// <summary>
+    /// Ids of clusters, in hexadecimal digits. An empty member forms no cluster while the place of its backups holds those
+    /// of a cluster that is not named here. Default empty.
+    /// </summary>
+    public IReadOnlyList<string> IgnoreBackupsOf { get; set; } = [];
+
+    /// <summary>Where the URL in <see cref="RestoreFrom"/> lies; null: in <see cref="BackupStorage"/>.</summary>
+    internal LoomBackupStorage? RestoreStorage { get; set; }
+
+    /// <summary>Whether the node got a flag of this name; null: these are the options of an application.</summary>
+    internal Func<string, bool>? HasFlag { get; set; }
 
     /// <summary>
     /// For tests: frames received from a datacenter are held, in order per peer, for this time. Default empty.
@@ -354,6 +374,7 @@ public sealed class LoomOptions
             LeaveOnStop = LeaveOnStop,
             PreferredDatacenters = PreferredDatacenters,
             FirstSettings = SharedSetting.FirstValues(this),
+            ChosenSettings = [.. SharedSetting.Chosen(this).Select(one => one.Name)],
             TestPeerDelays = TestPeerDelays,
             LoggerFactory = LoggerFactory,
         };
@@ -368,6 +389,9 @@ public sealed class LoomOptions
                 [
                     "An observer keeps no file when it stops: set BackupSchedule and AuditRetentionBytes on members only.",
                 ]
+                : (string[])[],
+            .. Seeds.Count > 0 && RestoreFrom.Length > 0
+                ? ["An observer copies its data from a member: set RestoreFrom on members only."]
                 : (string[])[],
             .. AutoCompactionPeriod != TimeSpan.Zero && AutoCompactionRevisions > 0
                 ? ["AutoCompactionPeriod and AutoCompactionRevisions are both set: set one of them to 0."]

@@ -9,6 +9,10 @@ internal static class NodeErrors
     public const string ImportRuns =
         "An import from etcd has not finished, so the cluster serves no reads, writes or backups. Finish it with loom import; a running etcd needs --switch.";
 
+    /// <summary>What a raise of the feature level costs.</summary>
+    public const string NoWayBack =
+        "A raise cannot be undone. Older versions of Loom can then neither join, nor open a data directory, nor read a new backup.";
+
     /// <summary>
     /// A caller that cancelled gets the exception that .NET callers expect; of a write it says that the outcome is
     /// unknown.
@@ -73,24 +77,14 @@ internal static class NodeErrors
             $"The request has {bytes} bytes, and at most {limit} are accepted. Outcome of this write: not applied. {Fix(LoomErrorCode.RequestTooLarge)}"
         );
 
-    /// <param name="names">The members that hold the request up.</param>
-    /// <param name="isKnown">They run an older version. False: they are not connected, so they may.</param>
-    /// <param name="what">What an older version does not read.</param>
-    public static LoomException OlderMember(IReadOnlyList<string> names, bool isKnown, string what)
-    {
-        string who = names.Count == 0 ? "a member" : string.Join(", ", names);
-        string state = (isKnown, names.Count) switch
-        {
-            (true, > 1) => "run an older version of Loom, which does",
-            (true, _) => "runs an older version of Loom, which does",
-            (_, > 1) => "are not connected, and may run an older version of Loom. It does",
-            _ => "is not connected, and may run an older version of Loom. It does",
-        };
-        return new(
+    /// <param name="level">The feature level of the cluster.</param>
+    /// <param name="needed">The level that the request needs.</param>
+    /// <param name="what">The request.</param>
+    public static LoomException LevelTooLow(int level, int needed, string what) =>
+        new(
             LoomErrorCode.OlderMember,
-            $"{who} {state} not read {what}. Outcome of this write: not applied. Upgrade {who}, and send the request again."
+            $"The cluster has the feature level {level}, and {what} needs level {needed}. Outcome of this write: not applied. Upgrade all members, and then run: loom config set feature-level {needed}"
         );
-    }
 
     public static LoomException TooMuchWork(long keys, long bytes) =>
         new(
@@ -189,6 +183,12 @@ internal static class NodeErrors
             exception
         );
     }
+
+    public static LoomException EmptyBackup(LoomBackupReport backup) =>
+        new(
+            LoomErrorCode.EmptyBackup,
+            $"{backup.Path} is not damaged, but holds no key: it has revision {backup.Revision} of the cluster {backup.ClusterId:x}. {Fix(LoomErrorCode.EmptyBackup)}"
+        );
 
     public static LoomException TargetExists(string path) =>
         new(

@@ -87,8 +87,21 @@ internal sealed record SharedSetting(
             text => text.Length <= ClusterSettings.MaxLength ? string.Join(',', ClusterSettings.Names(text)) : null
         );
 
+    /// <summary>No option gives it: a member offers the newest level that it speaks.</summary>
+    public static SharedSetting Level { get; } =
+        new(
+            ClusterSettings.Level,
+            "",
+            "a higher level that all members speak, which loom status names after an upgrade; it never falls",
+            _ => ClusterSettings.Text(FeatureLevel.Newest),
+            text => ClusterSettings.SpokenLevel(text) is { } level ? ClusterSettings.Text(level) : null
+        );
+
     public static IReadOnlyList<SharedSetting> All { get; } =
-    [ReadLeases, Goal, Quota, History, FailoverDelay, RemovalDelay, PreferredDatacenters];
+    [ReadLeases, Goal, Quota, History, FailoverDelay, RemovalDelay, PreferredDatacenters, Level];
+
+    /// <summary>Without its dashes.</summary>
+    private string Flag => Source.Split(',')[0].TrimStart('-');
 
     /// <summary>
     /// What a member offers as first values. The goal is fixed when the cluster forms. A value that the text cannot
@@ -99,6 +112,27 @@ internal sealed record SharedSetting(
             .. All.Where(one => one != Goal && one.Parse(one.Own(options)) == one.Own(options))
                 .Select(one => $"{one.Name}={one.Own(options)}"),
         ];
+
+    /// <summary>The settings that the operator has chosen: by a flag of the node, or by an option that is not its default.</summary>
+    public static IEnumerable<SharedSetting> Chosen(LoomOptions options) =>
+        All.Where(one =>
+            one != Level && (options.HasFlag?.Invoke(one.Flag) ?? one.Own(options) != one.Own(new LoomOptions()))
+        );
+
+    /// <summary>The settings of a backup that a cluster of these members keeps (S8), as "name=value".</summary>
+    public static string[] Kept(Configuration backup, Configuration list, LoomOptions options)
+    {
+        // The goal is part of the list. Voters in one datacenter could commit nothing under the stricter one.
+        bool keepsGoal =
+            !Chosen(options).Contains(Goal)
+            && list.Voters.Select(id => list.Find(id)!.Datacenter).Distinct(StringComparer.Ordinal).Count() > 1;
+        return
+        [
+            .. from one in All
+            where (one != Goal || keepsGoal) && backup.Setting(one.Name) is not null
+            select $"{one.Name}={backup.Setting(one.Name)}",
+        ];
+    }
 
     /// <summary>A member's options, with the cluster's values in place of its own.</summary>
     public static LoomOptions InForce(Configuration cluster, LoomOptions own)

@@ -208,7 +208,7 @@ internal static class StoreOptionTable
             new TextOption(
                 nameof(LoomOptions.BackupSchedule),
                 "",
-                "when this member writes a backup: an interval such as 6h, or a cron expression in UTC"
+                "when this member writes a backup: an interval such as 6h, or a cron expression in UTC; off: never, but it knows their place"
             ),
             o => o.BackupSchedule,
             (o, v) => o.BackupSchedule = v,
@@ -274,6 +274,26 @@ internal static class StoreOptionTable
             o => o.BackupKeepDays,
             (o, v) => o.BackupKeepDays = v,
             "backup-keep-days"
+        ),
+        Row(
+            new TextOption(
+                nameof(LoomOptions.RestoreFrom),
+                "",
+                "a backup, as a path or s3://BUCKET/PREFIX/NAME, that fills a data directory without data at the start"
+            ),
+            o => o.RestoreFrom,
+            (o, v) => o.RestoreFrom = v,
+            "restore-from"
+        ),
+        Row(
+            new OptionEntry(
+                nameof(LoomOptions.IgnoreBackupsOf),
+                "empty",
+                "ids of the clusters beside whose backups an empty cluster may form"
+            ),
+            o => o.IgnoreBackupsOf,
+            (o, v) => o.IgnoreBackupsOf = v,
+            "ignore-backups-of"
         ),
         Row(
             new RangeOption<TimeSpan>(

@@ -52,7 +52,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         this.node = node;
         this.metrics = metrics;
         Time = this.time = time ??= TimeProvider.System;
-        features = new FeatureGate(node, options.RequestTimeout, time);
+        features = new FeatureGate(node, ConfirmAsync);
         Machine = machine;
         Options = options;
         Reads = new LocalReads(machine);

@@ -1,4 +1,6 @@
 using Loom.Raft.Model;
+using Loom.Raft.Snapshots;
+using Loom.Raft.Topology;
 using Loom.Raft.Transport;
 using NUnit.Framework;
 
@@ -34,22 +36,34 @@ public sealed class FeatureLevelTests
     public void ForgetTheLevel() => FeatureLevel.Newest = FeatureLevel.First;
 
     [Test]
-    public void The_level_rises_when_the_last_member_can_follow()
+    public void The_level_does_not_rise_by_itself() =>
+        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
+
+    [Test]
+    public void A_caller_can_raise_the_level_only_while_each_member_is_there_and_can_follow()
     {
         Greet(south, Old);
-        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
+        Assert.That(Raise().Reason, Does.Contain("south").And.Contain("runs an older version").And.Not.Contain("east"));
         Greet(south, ProtocolRange.Own);
-        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.Newest));
+        Assert.That(Raise().Wanted!.FeatureLevel, Is.EqualTo(FeatureLevel.Newest));
         west.IsAllUp = false;
-        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First), "it may come back older");
+        Assert.That(Raise().Refusal, Is.EqualTo(MembershipRefusal.OlderVersion), "it may come back older");
     }
 
     [Test]
-    public void An_older_member_that_is_away_holds_up_nothing_but_the_level()
+    public void The_level_never_falls() =>
+        Assert.That(SettingPlan.Apply(Raise().Wanted!, ClusterSettings.Level, "1").Reason, Does.Contain("never falls"));
+
+    [Test]
+    public void A_backup_of_a_higher_level_is_not_called_damaged()
     {
-        Greet(south, Old);
-        west.IsAllUp = false;
-        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
+        byte[] manifest = SnapshotManifestCodec.Encode(
+            new SnapshotManifest(1, 1, west.Id, 1, new StatePosition(1, 1, default), new(1, Raise().Wanted!), default)
+        );
+        ForgetTheLevel();
+        RaftException refusal = Assert.Throws<RaftException>(() => SnapshotManifestCodec.DecodeStored(manifest))!;
+        Assert.That(refusal.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
+        Assert.That(refusal.Message, Does.Contain("install a newer version"));
     }
 
     [Test]
@@ -70,7 +84,7 @@ public sealed class FeatureLevelTests
     [Test]
     public void An_older_member_is_told_what_it_lacks_and_gets_nothing_that_it_cannot_read()
     {
-        west.Adopt(1, west.Formation.Improved()!);
+        west.Adopt(1, Raise().Wanted!);
         HelloResponse response = Greet(south, Old);
         Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.TooOld));
         Assert.That(response.Reason, Does.Contain($"uses version {FeatureLevel.Newest}").And.Contain("south speaks 1"));
@@ -107,6 +121,9 @@ public sealed class FeatureLevelTests
     [TestCase(5, 9, 0)]
     public void Two_members_speak_the_smaller_of_their_newest_versions(int least, int newest, int common) =>
         Assert.That(ProtocolRange.Own.With(new ProtocolRange(least, newest)), Is.EqualTo(common));
+
+    private PlannedChange Raise() =>
+        SettingPlan.Apply(west.Formed!, ClusterSettings.Level, "2").ProveLevel(west.Formed!, west.Formation.LevelOf);
 
     private HelloResponse Greet(FormingMember member, ProtocolRange speaks) =>
         west.Formation.Validate(member.Formation.Hello(west.Id, ChannelKind.Control) with { Speaks = speaks }, out _);

@@ -1,8 +1,6 @@
 using Loom.Raft.Host;
 using Loom.Raft.Model;
 using Loom.Raft.Rpc;
-using Loom.TestSupport;
-using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Observers;
@@ -11,7 +9,6 @@ namespace Loom.Raft.Tests.Observers;
 internal sealed class ObserverLevelTests
 {
     private const int Next = FeatureLevel.Invented;
-    private const long Later = 10_000_000_000;
 
     private static readonly Configuration Current = new(
         PlacementGoal.Majority,
@@ -20,13 +17,15 @@ internal sealed class ObserverLevelTests
     )
     { };
 
-    private static readonly Configuration Better = Current with { FeatureLevel = Next };
-
-    [TestCase(Next - 1)]
-    [TestCase(null)]
-    public async Task The_level_rises_only_when_each_member_has_told_that_its_observers_follow(int? spoken)
+    [TestCase(Next - 1, "upgrade the observers")]
+    [TestCase(null, "is down")]
+    [TestCase(Next, null)]
+    public async Task The_level_may_rise_only_when_each_member_has_told_that_its_observers_follow(
+        int? spoken,
+        string? obstacle
+    )
     {
-        // The leader is no member here, so that the one member responds at once, as a peer.
+        // The caller is no member here, so that the one member responds at once, as a peer.
         MemberRpc rpc = new(
             new RpcHandlers(),
             static () => (new MemberId(2), Current),
@@ -35,13 +34,9 @@ internal sealed class ObserverLevelTests
                     spoken is { } level ? new RpcResponse(new[] { (byte)level }) : RpcResponse.None("is down")
                 )
         );
-        ObserverLevel gate = new(rpc, NullLogger.Instance);
-        Configuration moved = Better with { Members = [Current.Members[0] with { ClientUrls = ["http://a:1"] }] };
-
-        Assert.That(gate.Limit(Better, Current, now: 0), Is.Null);
-        Assert.That(gate.Limit(moved, Current, now: 1)?.FeatureLevel, Is.EqualTo(Current.FeatureLevel));
-
-        spoken = Next;
-        await Wait.UntilAsync(() => gate.Limit(Better, Current, Later) == Better);
+        Assert.That(
+            await ObserverLevel.ObstacleAsync(rpc, Next, TimeSpan.FromMinutes(1), default),
+            obstacle is null ? Is.Null : Does.Contain(obstacle)
+        );
     }
 }

@@ -10,8 +10,11 @@ namespace Loom.Repository.Tests.Docs;
 [Category(Tier.Slow)]
 internal sealed class PageCommandsTests
 {
-    private static IEnumerable<string> Pages() =>
-        DocPage.All().Where(page => page.Blocks.Any(block => block.IsForRunner)).Select(page => page.File);
+    private static IEnumerable<TestCaseData> Pages() =>
+        from page in DocPage.All()
+        where page.Blocks.Any(block => block.IsForRunner)
+        let test = new TestCaseData(page.File)
+        select page.Setup == PageRun.SetupWithS3 ? test.SetCategory(Tier.Full) : test;
 
     [SetUp]
     public void RequirePrograms()

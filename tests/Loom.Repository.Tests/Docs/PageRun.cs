@@ -11,6 +11,9 @@ namespace Loom.Repository.Tests.Docs;
 /// </summary>
 internal sealed class PageRun : IDisposable
 {
+    /// <summary>It needs an S3 server, which only <see cref="Tier.Full"/> has.</summary>
+    public const string SetupWithS3 = "lost";
+
     public static readonly string Setups = Path.Combine(
         TestRun.Repository,
         "tests/Loom.Repository.Tests/Docs/setups.sh"
@@ -117,7 +120,7 @@ internal sealed class PageRun : IDisposable
         [
             $"exec </dev/null >runner.log 2>&1; . {Quote(Setups)}",
             $"enter {Quote(TestRun.Repository)} {Quote(loom)}",
-            $"setup_{page.Setup}",
+            $"setup_{page.Setup} {(page.Setup == SetupWithS3 ? Quote(Programs.Require("weed")) : "")}",
         ];
         foreach (ShellBlock block in blocks)
         {

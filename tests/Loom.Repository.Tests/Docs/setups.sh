@@ -38,6 +38,36 @@ setup_etcd() {
     etcdctl --endpoints 10.0.0.1:2379 put workers/7 here --lease "$lease"
 }
 
+# A cluster has lost all its disks. Left are its backups in s3://backups/prod, their key, and an observer on 10.0.2.9.
+# Its members were started once more, and have refused to form an empty cluster. The argument is the S3 server.
+setup_lost() {
+    export AWS_ACCESS_KEY_ID=reader AWS_SECRET_ACCESS_KEY=secret AWS_REGION=us-east-1 AWS_ENDPOINT_URL=http://10.0.0.9:8333
+    mkdir "$_root/s3"
+    echo '{"identities": [{"name": "r", "actions": ["Admin"], "credentials": [{"accessKey": "reader", "secretKey": "secret"}]}]}' >"$_root/s3/users"
+    spawn s3 "$1" server -s3 -ip=10.0.0.9 -ip.bind=10.0.0.9 -dir="$_root/s3" -s3.config="$_root/s3/users" -s3.port.iceberg=0 \
+        -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=100 -volume.minFreeSpace=0 \
+        -filer.localSocket="$_root/s3/filer.sock" -s3.localSocket="$_root/s3/s3.sock"
+    eventually curl -sSf -X PUT --aws-sigv4 aws:amz:us-east-1:s3 -u reader:secret \
+        -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$AWS_ENDPOINT_URL/backups"
+
+    loom backup key backup.key
+    local name flags=(--backup-schedule 6h --backup-url s3://backups/prod --backup-key-file backup.key)
+    for name in east1 west1 south1; do member $name "${flags[@]}"; done
+    spawn observer loom serve --observer --seeds http://10.0.1.1:2380,http://10.0.2.1:2380 --listen-client-urls http://10.0.2.9:2379
+    ready 10.0.1.1 10.0.2.1 10.0.3.1 10.0.2.9
+    eventually loom config set placement-goal two-datacenters --endpoints 10.0.1.1:2379
+    eventually loom config set quota 8GiB --endpoints 10.0.1.1:2379
+    eventually loom config set history 24h --endpoints 10.0.1.1:2379
+    etcdctl --endpoints 10.0.1.1:2379 user add ann:secret
+    eventually loom put greeting hello --endpoints 10.0.1.1:2379
+    eventually says -k1- loom backup list s3://backups/prod
+
+    for name in east1 west1 south1; do stop $name; rm -r "$_root/data/$name"; done
+    for name in east1 west1 south1; do member $name "${flags[@]}"; done
+    eventually grep -q 'holds backups of the cluster' "$_root/east1.log"
+    for name in east1 west1 south1; do stop $name; done
+}
+
 # The folder of a .NET project, with a checkout of Loom in ../loom.
 setup_project() {
     ln -s "$LOOM" ../loom

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
+using Amazon.S3;
 using Amazon.S3.Model;
 using Google.Protobuf;
 using Loom.Client.Protos.Etcd;
@@ -93,6 +94,7 @@ public sealed class S3BackupTests
     public async Task Retention_deletes_no_object_or_upload_of_another_member_cluster_or_program()
     {
         using ProcessCluster cluster = await StartAsync(Schedule(Url("keep"), "1h"));
+        await FillAsync(cluster.Members[0], megabytes: 1);
         await cluster.Members[0].WaitUntilSaysAsync("has passed its test restore");
         string first = (await s3.NamesAsync("keep")).Single();
         BackupName old = BackupName.Parse(first)! with { Revision = 0 };
@@ -138,6 +140,7 @@ public sealed class S3BackupTests
         using Relay relay = new(s3.Endpoint);
         using ProcessCluster cluster = await StartAsync(Schedule(Url("cut"), "1h"));
         MemberProcess member = cluster.Members[0];
+        await FillAsync(member, megabytes: 1);
         await member.WaitUntilSaysAsync("has passed its test restore");
         string[] before = await s3.NamesAsync("cut");
         long revision = await FillAsync(member, megabytes: 26);
@@ -170,7 +173,8 @@ public sealed class S3BackupTests
     {
         using Relay relay = new(s3.Endpoint);
         relay.Freeze();
-        using ProcessCluster cluster = await StartAsync(Schedule(Url("hang", relay.Endpoint) + "&timeout=3s", "1s"));
+        using ProcessCluster cluster = await StartAsync([]);
+        await RestartAsync(cluster, Schedule(Url("hang", relay.Endpoint) + "&timeout=3s", "1s"));
         MemberProcess member = cluster.Members[0];
         string[] call = ["--endpoints", member.ClientUrl, "--timeout", "1m"];
         await cluster.UntilAsync(async () =>
@@ -236,6 +240,7 @@ public sealed class S3BackupTests
             BackupStorage = storage,
         };
         await using LoomStore store = await LoomStore.OpenAsync(options);
+        await store.PutAsync("a", "1");
         await Wait.UntilAsync(
             () => s3.NamesAsync("embedded"),
             names => names is [var one] && BackupName.Parse(one) is not null
@@ -261,6 +266,10 @@ public sealed class S3BackupTests
             new LoomOptions { DataDirectory = Path.Combine(root, "again") }
         );
         Assert.That(restored.Backup.Hash, Is.EqualTo(LoomBackup.TestRestore(storage, scheduled).Hash));
+
+        (options.DataDirectory, options.RestoreFrom) = (Path.Combine(root, "third"), restored.Backup.Path);
+        await using LoomStore third = await LoomStore.OpenAsync(options);
+        Assert.That(third.Get("a"u8.ToArray()), Is.Not.Null);
     }
 
     [Test]
@@ -315,6 +324,33 @@ public sealed class S3BackupTests
                 .And.Contain($"Credential={S3Server.KeyId}/")
                 .And.Contain("the-session")
         );
+    }
+
+    /// <summary>As rclone responds for a bucket without uploads. A missing bucket stays an error.</summary>
+    [TestCase("NoSuchUpload", true)]
+    [TestCase("NoSuchBucket", false)]
+    public async Task A_404_for_the_list_of_uploads_means_that_there_is_none(string code, bool isEmpty)
+    {
+        string url = $"http://127.0.0.1:{FreePorts.Take()}/";
+        using HttpListener listener = new() { Prefixes = { url } };
+        listener.Start();
+        using AmazonS3Client client = new(
+            "id",
+            "secret",
+            new AmazonS3Config { ServiceURL = url, ForcePathStyle = true }
+        );
+        Task<List<string>> parts = Task.Run(() => new LoomS3Storage("s3://backups/prod", client).ListParts(default));
+        foreach (
+            (int status, string body) in ((int, string)[])
+                [(200, "<ListBucketResult/>"), (404, $"<Error><Code>{code}</Code></Error>")]
+        )
+        {
+            HttpListenerContext call = await listener.GetContextAsync().WaitAsync(Wait.Timeout);
+            call.Response.StatusCode = status;
+            call.Response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
+        }
+
+        await Assert.ThatAsync(() => parts, isEmpty ? Is.Empty : Throws.InstanceOf<IOException>());
     }
 
     [Test]

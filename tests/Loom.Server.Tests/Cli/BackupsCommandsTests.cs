@@ -87,13 +87,45 @@ internal sealed class BackupsCommandsTests
             Is.EqualTo((1, true))
         );
 
-        string file = Path.Combine(root, "loom-east-00000000000000c1-20300101T023000Z-r42.backup");
+        string file = Path.Combine(root, "loom-east-00000000000000c1-20300101T023000Z-k7-r42.backup");
         await File.WriteAllBytesAsync(file, new byte[100]);
         CommandRun list = await CommandRun.OfAsync("backup", "list", root);
         CommandRun test = await CommandRun.OfAsync("backup", "test", root);
 
-        Assert.That(list.Output, Is.EqualTo($"2030-01-01T02:30:00Z\teast\t42\t100\t-\t{file}\n"));
+        Assert.That(list.Output, Is.EqualTo($"2030-01-01T02:30:00Z\tc1\teast\t42\t7\t100\t-\t{file}\n"));
         Assert.That((test.Code, test.Error[..14]), Is.EqualTo((1, "error LOOM1020")));
+    }
+
+    [Test]
+    public async Task No_command_calls_an_empty_backup_good()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        await node.Store.PutAsync("a", "1");
+        await node.Store.DeleteAsync("a");
+
+        CommandRun save = await CommandRun.OfAsync("backup", "save", Backup, "--endpoints", node.Endpoint);
+        CommandRun test = await CommandRun.OfAsync("backup", "test", root);
+        CommandRun restore = await CommandRun.OfAsync("backup", "restore", Backup, "--data-dir", Key, "--dry-run");
+
+        Assert.That((save.Code, test.Code), Is.EqualTo((8, 1)));
+        Assert.That((string[])[save.Error, test.Error, restore.Error], Has.All.Contain("holds no key"));
+        Assert.That((await CommandRun.OfAsync("backup", "list", root)).Output, Does.Contain("\tc1\t-\t3\t0\t"));
+    }
+
+    [Test]
+    public async Task A_restore_warns_of_a_cluster_that_has_used_its_revisions()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        await node.Store.PutAsync("a", "1");
+        await CommandRun.OfAsync("backup", "save", Backup, "--endpoints", node.Endpoint);
+        File.Copy(Backup, Path.Combine(root, "loom-east-00000000000000c2-20300101T023000Z-k1-r1000000009.backup"));
+        string[] restore = ["backup", "restore", Backup, "--data-dir", Key, "--dry-run"];
+
+        Assert.That((await CommandRun.OfAsync(restore)).Error, Does.Contain("--bump-revision 2000000009"));
+        Assert.That(
+            (await CommandRun.OfAsync([.. restore, "--bump-revision", "2000000009"])).Error,
+            Does.Not.Contain("warning")
+        );
     }
 
     [Test]

@@ -19,9 +19,20 @@ internal sealed class UpgradeLineTests
         {
             Assert.That(
                 UpgradeLine.Of(asked, responses),
-                left is null ? Is.Null : Does.Contain($"use version 5 of their protocol until {left} the newer version")
+                left is null ? Is.Null : Does.Contain($"can rise only when {left} the newer version")
             );
         }
+    }
+
+    [TestCase(true, 0, "and the cluster has level 5. A raise cannot be undone.")]
+    [TestCase(true, 6, "run: loom config set feature-level 6")]
+    [TestCase(true, 5, "Upgrade the older observers of east before a raise.")]
+    [TestCase(false, 0, null)]
+    public void A_raise_is_offered_with_its_cost_once_all_members_are_there(bool isThere, int observers, string? text)
+    {
+        MemberReport east = Answer("6 6 6") with { Name = "east", FeatureLevel = 5, ObserverLevel = observers };
+        east.Members[2].Connected = isThere;
+        Assert.That(UpgradeLine.Of(east, [east]), text is null ? Is.Null : Does.Contain(text));
     }
 
     private static MemberReport Answer(string versions)
@@ -29,6 +40,7 @@ internal sealed class UpgradeLineTests
         string[] names = ["east", "west", "south"];
         return new MemberReport
         {
+            FeatureLevel = 6,
             Members =
             [
                 .. versions
@@ -39,6 +51,7 @@ internal sealed class UpgradeLineTests
                             {
                                 Id = (ulong)i + 1,
                                 Name = names[i],
+                                Connected = true,
                                 ProtocolVersion = int.Parse(version, CultureInfo.InvariantCulture),
                             }
                     ),

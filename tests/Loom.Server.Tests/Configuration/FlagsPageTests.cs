@@ -26,6 +26,8 @@ internal sealed class FlagsPageTests
         "backup-key-file",
         "backup-keep",
         "backup-keep-days",
+        "restore-from",
+        "ignore-backups-of",
         "autopilot-failover-delay",
         "reported-etcd-version",
         "preferred-datacenters",

@@ -156,6 +156,14 @@ internal sealed class RulesTests
         ("peer port public", p => p["b"].Root!.OpenPeerUrls = ["http://0.0.0.0:2380"], "Warning peer-port-open b"),
         ("other version", p => p["b"].Version = "1.1.0", "Warning versions-differ"),
         ("too old to be examined", MakeOld, "Warning not-examined c; Warning versions-differ"),
+        (
+            "upgraded, and not raised",
+            p =>
+                p.Everywhere(m => (m.FeatureLevel, m.Members) = (1, [new() { Connected = true, ProtocolVersion = 2 }])),
+            "Note level-can-rise"
+        ),
+        ("only a standby knows the backups", BackUpOnStandby, "Warning backups-unknown"),
+        ("a voter knows the backups", p => p["b"].Root!.Settings["BackupSchedule"] = "off", ""),
         ("other timeout", p => p["b"].Root!.Settings["ElectionTimeout"] = "2 s", "Warning settings-differ"),
         (
             "other request size",
@@ -269,6 +277,13 @@ internal sealed class RulesTests
     {
         patient.WithLeases().SpeedClock("b", 3);
         patient.SpeedClock("c", -3);
+    }
+
+    private static void BackUpOnStandby(Patient patient)
+    {
+        Patient four = new("east", "west", "south", "east");
+        (four.Member("d").Role, four["d"].Root!.Settings["BackupSchedule"]) = ("standby", "6h");
+        patient.Cluster.Members = four.Cluster.Members;
     }
 
     private static void KillTwo(Patient patient)

@@ -15,9 +15,27 @@ internal sealed class SilentFaultsTests
         string share = Path.Combine(cluster.Root, "share", "mounted");
         cluster.Start("east", ["--backup-schedule", "1s", "--backup-dir", Path.Combine(share, "loom")]);
 
-        await cluster.DoctorUntilAsync(run => run.Names("backup-fails east"));
-        CommandRun status = await CommandRun.OfAsync("status", "--endpoints", cluster["east"].Endpoint);
-        Assert.That(status.Output, Does.Contain($"The folder {share} does not exist"));
+        // The share may hold the backups of an earlier cluster. Once it is there, the member forms its own.
+        await cluster["east"].WaitUntilSaysAsync("forms no cluster");
+        await cluster.DoctorUntilAsync(run => run.Names("not-ready"));
+        Directory.CreateDirectory(share);
+        await cluster.LoomAsync("put", "a", "1");
+        Directory.Move(Path.GetDirectoryName(share)!, Path.Combine(cluster.Root, "unmounted"));
+
+        // The first run of the doctor after the failure must find it.
+        await cluster["east"].WaitUntilSaysAsync("The older backups stay");
+        CommandRun doctor = await CommandRun.OfAsync(
+            "doctor",
+            "--wait",
+            "15s",
+            "--endpoints",
+            cluster["east"].Endpoint
+        );
+        Assert.That(doctor.Output, Does.Contain("backup-fails"));
+        CommandRun status = await Wait.UntilAsync(
+            () => CommandRun.OfAsync("status", "--endpoints", cluster["east"].Endpoint),
+            run => run.Output.Contains($"The folder {share} does not exist", StringComparison.Ordinal)
+        );
         Assert.That((status.Code, Directory.Exists(Path.GetDirectoryName(share))), Is.EqualTo((8, false)));
 
         Directory.CreateDirectory(share);

@@ -155,6 +155,7 @@ internal sealed class ServeProcessTests
         );
         await serve.WaitUntilReadyAsync();
         string[] loom = NodeProgram.Command(NodeProgram.Today);
+        Interop.Run(loom[0], [.. loom[1..], "put", "a", "1", "--endpoints", endpoint, "--insecure-skip-tls-verify"]);
         Interop.Run(
             loom[0],
             [.. loom[1..], "backup", "save", backup, "--endpoints", endpoint, "--insecure-skip-tls-verify"]

@@ -80,6 +80,11 @@ internal sealed class Greeting
         bool committed = newest.Index <= core.Commit;
         if (newest != told || committed != toldCommitted)
         {
+            if (core.Role == RaftRole.Leader && newest.Configuration.FeatureLevel > told.Configuration?.FeatureLevel)
+            {
+                LevelRises();
+            }
+
             (told, toldCommitted, improvedVersion) = (newest, committed, -1);
             if (newest.Configuration.FeatureLevel > setup.Speaks.Newest)
             {
@@ -105,40 +110,21 @@ internal sealed class Greeting
         }
     }
 
-    /// <summary>What the leader writes down of what it has heard, or null. An old version knows no higher level.</summary>
+    /// <summary>The newest level that a member speaks, as far as this one knows.</summary>
+    public int LevelOf(MemberId id) => id == member.Id ? setup.Speaks.Newest : formation.LevelOf(id);
+
+    /// <summary>What the leader writes down of what it has heard, or null.</summary>
     public Configuration? Improved()
     {
         Configuration current = process.Core.Configuration;
         long version = formation.Version;
-        if (version == improvedVersion && current.FeatureLevel == FeatureLevel.Newest)
+        if (version == improvedVersion)
         {
             return null;
         }
 
         Configuration? better = formation.Improved();
-        if (better is not null && setup.IsOld)
-        {
-            better = better with { FeatureLevel = current.FeatureLevel };
-            better = ConfigurationCodec.AreEqual(better, current) ? null : better;
-        }
-
         improvedVersion = better is null ? version : improvedVersion;
-        if (better?.FeatureLevel > current.FeatureLevel)
-        {
-            cluster.Moves.LevelRises();
-        }
-
-        if (
-            better?.FeatureLevel > current.FeatureLevel
-            && cluster.Members.Any(m => m is { IsUp: true, Setup.IsOld: true })
-        )
-        {
-            throw new SimulationFailure(
-                "level-before-all-follow",
-                $"n{member.Number} raises the feature level while a member of an older version runs (0030)"
-            );
-        }
-
         foreach (Member moved in better?.Members ?? [])
         {
             // No member tells a leader that its own address is wrong, so what it wrote of itself may be.
@@ -157,6 +143,19 @@ internal sealed class Greeting
         }
 
         return better;
+    }
+
+    private void LevelRises()
+    {
+        if (cluster.Members.Any(m => m is { IsUp: true, Setup.IsOld: true }))
+        {
+            throw new SimulationFailure(
+                "level-before-all-follow",
+                $"n{member.Number} raises the feature level while a member of an older version runs (0030)"
+            );
+        }
+
+        cluster.Moves.LevelRises();
     }
 
     private bool Dial(MemberId id, IReadOnlyList<string> urls)

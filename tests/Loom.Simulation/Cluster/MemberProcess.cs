@@ -109,6 +109,7 @@ internal sealed class MemberProcess
                 Seed = random.Next(),
                 ClusterId = SimCluster.ClusterId,
                 HeartbeatInterval = cluster.Swarm.Heartbeat,
+                LevelOf = id => Greeting?.LevelOf(id) ?? 0,
                 ElectionTimeout = cluster.Swarm.ElectionTimeout,
                 SnapshotCatchUpEntries = cluster.Swarm.CatchUpEntries,
                 SnapshotCatchUpBytes = cluster.Swarm.RetainedBytes,

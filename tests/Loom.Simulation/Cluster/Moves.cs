@@ -49,6 +49,20 @@ internal sealed class Moves(SimCluster cluster, SimRandom random)
         }
     }
 
+    /// <summary>An operator asks any member for a level, whatever the members run. It may be the old one.</summary>
+    public void AskForLevel(SimRandom own) =>
+        Ask(own.Pick(cluster.Members), own.Chance(0.8) ? FeatureLevel.Newest : FeatureLevel.First);
+
+    /// <summary>The operator ends the upgrade, and asks until the level has risen.</summary>
+    public void FinishUpgrade()
+    {
+        if (cluster.Checker.Membership.Newest.Configuration.FeatureLevel < FeatureLevel.Newest)
+        {
+            Ask(random.Pick(cluster.Members), FeatureLevel.Newest);
+            cluster.Scheduler.After(2 * cluster.Swarm.ElectionTimeout, FinishUpgrade);
+        }
+    }
+
     /// <summary>A leader raises the level, and a member comes back with the old version before it has heard of that.</summary>
     public void LevelRises()
     {
@@ -80,6 +94,19 @@ internal sealed class Moves(SimCluster cluster, SimRandom random)
     public bool AreWrittenDown(Configuration now) =>
         now.FeatureLevel == FeatureLevel.Newest
         && cluster.Members.All(m => now.Find(m.Id)?.PeerUrls.SequenceEqual([m.Setup.ListensAt]) == true);
+
+    private void Ask(SimMember member, int level)
+    {
+        if (member is { IsUp: true, Setup.IsOld: false })
+        {
+            cluster.Trace.Add(member.Number, "is asked for the feature level {0}", level);
+            _ = member.ChangeMembers(
+                new MembershipChange([]) { Setting = (ClusterSettings.Level, ClusterSettings.Text(level)) },
+                5 * cluster.Swarm.ElectionTimeout,
+                _ => { }
+            );
+        }
+    }
 
     private Setup At(SimMember member, string url)
     {

@@ -36,6 +36,7 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         Repeat("faults of read leases", swarm.ReadLeaseFaultEvery, cluster.ReadLeaseFaults.Begin);
         Repeat("full disk", swarm.FullDiskEvery, FillDisks);
         Repeat("move", swarm.MoveEvery, _ => cluster.Moves.Begin());
+        Repeat("feature level", swarm.MoveEvery / 8, cluster.Moves.AskForLevel);
         Repeat("observers", swarm.Observers.FaultEvery, cluster.Observers.Fault);
         Outages outages = new(cluster, random.Split("outages"));
         Repeat("outage", 3 * swarm.FailoverDelay, _ => outages.Begin());

@@ -21,6 +21,7 @@ internal sealed class Settlement(SimCluster cluster)
         if (cluster.Swarm.MoveEvery > 0)
         {
             GreetAgain();
+            cluster.Moves.FinishUpgrade();
             Await("not-written-down", 80 * cluster.Swarm.ElectionTimeout, () => cluster.Moves.AreWrittenDown(Newest));
         }
     }

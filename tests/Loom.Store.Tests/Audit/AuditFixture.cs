@@ -26,7 +26,7 @@ internal abstract class AuditFixture
         }
     }
 
-    /// <summary>Without the records of members: a new cluster raises its feature level at a time of its own.</summary>
+    /// <summary>Without the records of members: the leader writes them at a time of its own.</summary>
     protected static async Task<List<AuditRecord>> ReadAsync(ILoomReplica store, AuditQuery? query = null) =>
         (await ReadAllAsync(store, query)).FindAll(record => record.Operation != "members");
 

@@ -26,11 +26,65 @@ internal sealed class BackupAttemptTests : BackupFolderTest
     }
 
     [Test]
+    public async Task Empty_backups_fail_their_test_and_do_not_push_the_last_full_one_out()
+    {
+        await using LoomStore store = await OpenAsync(keep: 1);
+        string full = (await Attempt(store).RunAsync(Start, default)).Path;
+        await store.DeleteAsync("a"u8.ToArray());
+        await Attempt(store).RunAsync(Start.AddHours(1), default);
+        string empty = (await Attempt(store).RunAsync(Start.AddHours(2), default)).Path;
+
+        Assert.That(
+            LoomBackup.List(Folder).Select(file => (file.Path, file.Keys)),
+            Is.EqualTo(new (string, long?)[] { (full, 1), (empty, 0) })
+        );
+        Assert.That(
+            Assert.Throws<LoomException>(() => LoomBackup.TestRestore(empty, Keys))!.Code,
+            Is.EqualTo(LoomErrorCode.EmptyBackup)
+        );
+    }
+
+    [TestCase(1, 0, 0)]
+    [TestCase(0, 1, 0)]
+    [TestCase(0, 0, 1)]
+    public async Task A_backup_under_a_wrong_name_is_neither_tested_nor_restored(int revisions, int keys, int clusters)
+    {
+        await using LoomStore store = await OpenAsync(keep: 1);
+        string path = (await Attempt(store).RunAsync(Start, default)).Path;
+        BackupName name = Scheduled().Single();
+        string wrong = Path.Combine(
+            Folder,
+            $"{new BackupName(name.Member, name.Cluster + (ulong)clusters, name.Time, name.Revision + revisions, name.Keys + keys)}"
+        );
+        File.Copy(path, wrong);
+
+        Assert.That(LoomBackup.TestRestore(path, Keys).Keys, Is.EqualTo(1));
+        Assert.That(
+            () => LoomBackup.TestRestore(wrong, Keys),
+            Throws.Exception.Message.Contains($"rename it to {name}")
+        );
+        Assert.That(
+            () => LoomBackup.Restore(wrong, Options()),
+            Throws.Exception.Message.Contains("not what its name says")
+        );
+    }
+
+    [Test]
+    public async Task The_newest_backup_is_not_the_one_of_a_clock_that_was_ahead()
+    {
+        await using LoomStore store = await OpenAsync(keep: 2);
+        await Attempt(store).RunAsync(Start.AddYears(1), default);
+        await store.PutAsync("b"u8.ToArray(), Secret);
+        string newest = (await Attempt(store).RunAsync(Start, default)).Path;
+        Assert.That(BackupListing.Newest(LoomBackup.List(Folder))!.Path, Is.EqualTo(newest));
+    }
+
+    [Test]
     public async Task Retention_deletes_no_file_of_another_member_cluster_or_program()
     {
         await using LoomStore store = await OpenAsync(keep: 1);
         string first = (await Attempt(store).RunAsync(Start.AddHours(1), default)).Path;
-        BackupName mine = new("default", Cluster, Start, 1);
+        BackupName mine = new("default", Cluster, Start, 1, 1);
         string[] copies =
         [
             $"{mine with { Member = "default-2" }}",
@@ -146,7 +200,7 @@ internal sealed class BackupAttemptTests : BackupFolderTest
     [TestCase("a/b: ü%")]
     public void A_name_gives_back_what_it_was_made_of(string member)
     {
-        BackupName name = new(member, ulong.MaxValue, Start.AddSeconds(86_399), 1L << 62);
+        BackupName name = new(member, ulong.MaxValue, Start.AddSeconds(86_399), 1L << 62, 42);
         Assert.That(BackupName.Parse(name.ToString()), Is.EqualTo(name));
         Assert.That(name.ToString(), Does.Match("^[A-Za-z0-9%.-]+$"));
     }

@@ -46,6 +46,7 @@ internal sealed class BackupSettingsTests : BackupFolderTest
         [
             (options => options.BackupSchedule = "", "no backup is scheduled"),
             (options => options.BackupDirectory = "", "have no folder"),
+            (options => options.IgnoreBackupsOf = ["all"], "use ids of clusters"),
             (
                 options => options.BackupDirectory = Path.Combine(options.DataDirectory, "b"),
                 "inside the data directory"

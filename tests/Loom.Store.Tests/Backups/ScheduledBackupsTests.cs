@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Backups;
+using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 using Loom.Testing.Storage;
@@ -79,23 +80,31 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         Assert.That(Metric(LastSuccess), Is.Null, "the store is closed");
     }
 
-    [Test]
-    public async Task A_member_that_begins_empty_pushes_out_no_backup_of_its_lost_data()
+    [TestCase(false)]
+    [TestCase(true)]
+    public async Task The_end_of_an_import_makes_a_backup_due(bool hasUser)
     {
-        LoomOptions options = Options();
-        options.BackupKeep = 1;
-        BackupName precious = await RunUntilAsync(options, count: 1);
-        Directory.Delete(options.DataDirectory, recursive: true);
-
         RecordedLog log = new(LogLevel.Information);
-        options.LoggerFactory = log;
-        await using LoomStore empty = await LoomStore.OpenAsync(options);
-        await Wait.UntilAsync(
-            () => log.Lines.Any(line => line.Contains("test restore", StringComparison.Ordinal)),
-            "a backup"
-        );
+        LoomOptions options = Options("24h");
+        (options.LoggerFactory, options.PasswordCost) = (log, 4);
+        await using LoomStore store = ImmediateNode.OpenStore(out _, options);
+        if (hasUser)
+        {
+            await store.Auth.AddUserAsync("root", "secret");
+        }
 
-        Assert.That(Scheduled(), Has.Length.EqualTo(2).And.Contain(precious));
+        // Users are worth a backup, and a cluster that nothing was written to is not.
+        store.Replica.Backups = ScheduledBackups.Start(store.Replica);
+        await Wait.UntilAsync(() => Metric(LastSuccess) > 0, "the first attempt");
+        Assert.That(Names(), Has.Length.EqualTo(hasUser ? 1 : 0));
+        Assert.That(log.Lines, Has.None.Contain("has passed"));
+
+        await store.Replica.ProposeAsync(new ImportBegin(1, 1), default);
+        await store.Replica.ProposeAsync(new ImportRecords(1, 0, [new(2, 0, Secret, Secret, 2, 1)]), default);
+        await store.Replica.ProposeAsync(new ImportFinish(1, 2, default), default);
+
+        await Wait.UntilAsync(() => Scheduled().Any(name => name.Keys == 1), "a backup of the import");
+        Assert.That(Metric(Failures), Is.Zero);
     }
 
     [Test]
@@ -148,6 +157,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         LoomOptions options = Options("1s");
         options.LoggerFactory = errors;
         await using LoomStore store = await LoomStore.OpenAsync(options);
+        await store.PutAsync("a"u8.ToArray(), Secret);
         await Wait.UntilAsync(() => Metric(Failures) > 0, "a failure");
 
         File.Move(KeyFile, KeyFile + ".away");
@@ -162,7 +172,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         await store.PutAsync("a"u8.ToArray(), Secret);
 
         File.Move(KeyFile + ".away", KeyFile);
-        await Wait.UntilAsync(() => Metric(LastSuccess) > 0, "a backup");
+        await Wait.UntilAsync(() => Scheduled().Length > 0, "a backup");
     }
 
     [Test]
@@ -181,6 +191,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
     private async Task<BackupName> RunUntilAsync(LoomOptions options, int count)
     {
         await using LoomStore store = await LoomStore.OpenAsync(options);
+        await store.PutAsync("a"u8.ToArray(), Secret);
         await Wait.UntilAsync(() => Scheduled().Length == count, "a backup");
         return Scheduled().MaxBy(name => name.Time)!;
     }

@@ -27,7 +27,7 @@ public sealed class ChangeSettingTests
         await using LoomStore store = await OpenAsync();
         await store.PutAsync(Key, new byte[200_000]);
 
-        SettingChange tried = store.Cluster.PreviewSetting("quota", "102400");
+        SettingChange tried = await store.Cluster.PreviewSettingAsync("quota", "102400");
         Assert.That((tried.Before, tried.After), Is.EqualTo(("2GiB", "100KiB")));
         Assert.That(tried.Effect, Does.Contain("dropped for good").And.EndWith("until the state is below 90 KiB."));
         await store.PutAsync("other"u8.ToArray(), Key);
@@ -54,7 +54,7 @@ public sealed class ChangeSettingTests
         }
 
         Assert.That(
-            store.Cluster.PreviewSetting("history", "3-revisions").Effect,
+            (await store.Cluster.PreviewSettingAsync("history", "3-revisions")).Effect,
             Does.StartWith("The 7 revisions before revision 8 are compacted for good")
         );
         SettingChange made = await store.Cluster.ChangeSettingAsync("history", "1s");
@@ -92,6 +92,7 @@ public sealed class ChangeSettingTests
     [TestCase("read-leases", "400ms", "Use at least 500ms")]
     [TestCase("read-leases", "1m", "at most 50s")]
     [TestCase("autopilot-failover-delay", "10ms", "from 1s")]
+    [TestCase("feature-level", "99", "is not a value of feature-level")]
     [TestCase("preferred-datacenters", "mars", "No member is in the datacenter mars")]
     [TestCase("placement-goal", "two-datacenters", "keeps placement-goal as it is: all voters stand in one")]
     [TestCase("colour", "red", "no setting 'colour'. Nothing was changed. Its settings are: read-leases,")]
@@ -105,7 +106,10 @@ public sealed class ChangeSettingTests
         );
         Assert.That(refused!.Message, Does.Contain(text));
         Assert.That(refused.Outcome, Is.EqualTo(WriteOutcome.NotApplied));
-        Assert.That(() => store.Cluster.PreviewSetting(name, value), Throws.Exception.Message.EqualTo(refused.Message));
+        await Assert.ThatAsync(
+            () => store.Cluster.PreviewSettingAsync(name, value).AsTask(),
+            Throws.Exception.Message.EqualTo(refused.Message)
+        );
         Assert.That(store.Cluster.Settings, Is.EqualTo(before));
     }
 
@@ -136,24 +140,6 @@ public sealed class ChangeSettingTests
         Assert.That(cluster[0].Status.QuotaBytes, Is.EqualTo(3L << 30));
         await ChangeAsync(cluster[0], "preferred-datacenters", "dc1, dc0,dc1");
         Assert.That(Find(cluster[0], "preferred-datacenters"), Is.EqualTo(("dc1,dc0", true)));
-    }
-
-    [Test]
-    public async Task A_restore_names_the_settings_that_it_does_not_carry_over()
-    {
-        string backup = Path.Combine(root, "backup");
-        await using (LoomStore store = await OpenAsync())
-        {
-            await store.Cluster.ChangeSettingAsync("quota", "8GiB");
-            await using Stream archive = await store.Maintenance.OpenBackupAsync();
-            await LoomBackup.SaveAsync(archive, backup);
-        }
-
-        LoomRestoreReport report = LoomBackup.Restore(
-            backup,
-            new LoomOptions { DataDirectory = Path.Combine(root, "new") }
-        );
-        Assert.That(report.OldSettings.Select(one => $"{one.Name} {one.Value}"), Is.EqualTo((string[])["quota 8GiB"]));
     }
 
     /// <summary>b1 holds the step from one goal to the other. It cannot know which goal a1 and a2 went on with.</summary>

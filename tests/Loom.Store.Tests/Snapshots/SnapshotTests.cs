@@ -190,23 +190,25 @@ internal sealed class SnapshotTests
     }
 
     [Test]
-    public void A_capture_ends_after_ten_minutes_of_cluster_time()
+    public void A_capture_ends_after_ten_minutes_of_its_own_and_not_when_cluster_time_leaps()
     {
+        const long Hour = 6 * OpenCaptures.LimitNanoseconds;
+        PutCommand put = new(new PutOperation("x"u8.ToArray(), default));
+        long now = Hour;
         using LoomStateMachine machine = Small();
+        machine.Trimming.Now = () => now;
+        Apply(machine, put, clusterTime: 1000);
         using IStateSnapshot capture = machine.CaptureSnapshot(default);
         StateChunk first = capture.Read(default, 100)!;
-        Apply(machine, new CompactCommand(machine.Revision), clusterTime: 1000);
-        Apply(
-            machine,
-            new PutCommand(new PutOperation("x"u8.ToArray(), default)),
-            clusterTime: OpenCaptures.LimitNanoseconds - 1
-        );
-        Assert.That(capture.Read(first.Cursor, 100), Is.Not.Null, "the capture knew of no time before the first entry");
-        Apply(
-            machine,
-            new PutCommand(new PutOperation("x"u8.ToArray(), default)),
-            clusterTime: OpenCaptures.LimitNanoseconds + 1000
-        );
+
+        // The first entry after a rest, and then one of a member that catches up.
+        Apply(machine, new CompactCommand(machine.Revision), clusterTime: Hour);
+        now += OpenCaptures.LimitNanoseconds - 1;
+        Apply(machine, put, clusterTime: 2 * Hour);
+        Assert.That(capture.Read(first.Cursor, 100), Is.Not.Null);
+
+        now++;
+        Apply(machine, put, clusterTime: 2 * Hour);
         Assert.That(
             Assert.Throws<RaftException>(() => capture.Read(first.Cursor, 100))!.Message,
             Does.Contain("ten minutes")

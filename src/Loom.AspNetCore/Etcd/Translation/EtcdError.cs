@@ -163,6 +163,7 @@ internal static class EtcdError
             >= LoomErrorCode.AuthenticationRequired and <= LoomErrorCode.TooMuchAuth => AuthWords(code),
             LoomErrorCode.CannotOpen
             or LoomErrorCode.TargetExists
+            or LoomErrorCode.EmptyBackup
             or LoomErrorCode.FenceLost
             or LoomErrorCode.ClaimLost
             or LoomErrorCode.UniqueViolation
@@ -189,10 +190,9 @@ internal static class EtcdError
                 NotEnoughStarted
             ),
             MembershipRefusal.TooManyMembers => (StatusCode.ResourceExhausted, ""),
-            MembershipRefusal.AskedObserver or MembershipRefusal.QuorumInOneDatacenter => (
-                StatusCode.FailedPrecondition,
-                ""
-            ),
+            MembershipRefusal.AskedObserver
+            or MembershipRefusal.QuorumInOneDatacenter
+            or MembershipRefusal.OlderVersion => (StatusCode.FailedPrecondition, ""),
             _ => (StatusCode.InvalidArgument, ""),
         };
 

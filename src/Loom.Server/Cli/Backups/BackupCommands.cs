@@ -3,6 +3,7 @@ using System.Globalization;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store;
+using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;
 
@@ -23,10 +24,18 @@ internal static class BackupCommands
     {
         Argument<string> folder = new("directory") { Description = "the folder of the backups, or s3://BUCKET/PREFIX" };
         Command command = new("list", "List the backups in a folder, oldest first; needs no key") { folder };
+        BackupKeyOption key = new(
+            command,
+            "also show cluster, revision and keys of encrypted backups that were saved by hand"
+        );
         return common.SetLocalAction(command, async (parsed, session) =>
         {
             IReadOnlyList<LoomBackupFile> files = await LocalFiles.RunAsync(() =>
-                LoomBackup.List(BackupPlace.OfMany(NotEmpty(parsed, folder)), session.CancellationToken)
+                BackupListing.Of(
+                    BackupPlace.OfMany(NotEmpty(parsed, folder)),
+                    key.Load(parsed, session),
+                    session.CancellationToken
+                )
             );
             Write(session.Data, files);
             if (files.Count == 0)
@@ -44,12 +53,15 @@ internal static class BackupCommands
         {
             Description = "a backup, a folder for its newest backup, either of them as s3://…, or - for standard input",
         };
-        Command command = new("test", "Restore a backup in memory as a test; exit code 1 if it fails") { path };
+        Command command = new("test", "Restore a backup in memory as a test; exit code 1 if it fails, or holds no key")
+        {
+            path,
+        };
         BackupKeyOption key = new(command);
         return common.SetLocalAction(command, async (parsed, session) =>
         {
             string name = await LocalFiles.RunAsync(() =>
-                BackupPlace.Newest(NotEmpty(parsed, path), session.CancellationToken)
+                BackupPlace.Newest(NotEmpty(parsed, path), key.Load(parsed, session), session.CancellationToken)
             );
             using BackupInput input = await BackupInput.OpenAsync(name, session);
             LoomBackupReport report = await LocalFiles.RunAsync(() =>
@@ -110,14 +122,20 @@ internal static class BackupCommands
             return;
         }
 
-        data.Table(["TIME", "MEMBER", "REVISION", "BYTES", "KEY ID", "FILE"], [.. files.Select(Row)], isWide: true);
+        data.Table(
+            ["TIME", "CLUSTER", "MEMBER", "REVISION", "KEYS", "BYTES", "KEY ID", "FILE"],
+            [.. files.Select(Row)],
+            isWide: true
+        );
     }
 
     private static string[] Row(LoomBackupFile file) =>
         [
             Time(file),
+            file.ClusterId?.ToString("x", CultureInfo.InvariantCulture) ?? "-",
             file.Member ?? "-",
             file.Revision?.ToString() ?? "-",
+            file.Keys?.ToString(CultureInfo.InvariantCulture) ?? "-",
             file.Bytes.ToString(CultureInfo.InvariantCulture),
             file.KeyId ?? "-",
             file.Path,
@@ -131,7 +149,8 @@ internal static class BackupCommands
             file.KeyId,
             file.Member,
             file.ClusterId?.ToString("x", CultureInfo.InvariantCulture),
-            file.Revision?.Number
+            file.Revision?.Number,
+            file.Keys
         );
 
     private static string Time(LoomBackupFile file) =>

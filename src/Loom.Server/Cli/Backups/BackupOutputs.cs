@@ -40,7 +40,7 @@ internal sealed record BackupOutput(
 
 internal sealed record BackupKeyOutput(string File, string KeyId, IEnumerable<string> OlderKeyIds) : IJsonOutput;
 
-/// <summary>Only the name of a scheduled backup tells its member, its cluster and its revision.</summary>
+/// <summary>Only the name of a scheduled backup tells its member.</summary>
 internal sealed record BackupFileOutput(
     string File,
     string Time,
@@ -48,7 +48,8 @@ internal sealed record BackupFileOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? KeyId,
     string? Member,
     string? ClusterId,
-    long? Revision
+    long? Revision,
+    long? Keys
 ) : IJsonOutput;
 
 internal sealed record BackupListOutput(IEnumerable<BackupFileOutput> Backups) : IJsonOutput;
@@ -65,7 +66,8 @@ internal sealed record RestoreOutput(
     long Epoch,
     long Keys,
     long Records,
-    IEnumerable<string> Members
+    IEnumerable<string> Members,
+    IEnumerable<string> Settings
 ) : IJsonOutput
 {
     public static RestoreOutput Of(LoomRestoreReport report, bool dry) =>
@@ -81,6 +83,7 @@ internal sealed record RestoreOutput(
             report.Epoch,
             report.Backup.Keys,
             report.Records,
-            report.Members.Members.Select(member => member.Name)
+            report.Members.Members.Select(member => member.Name),
+            report.Settings.Select(one => $"{one.Name}={one.Value}")
         );
 }

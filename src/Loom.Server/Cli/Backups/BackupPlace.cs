@@ -23,14 +23,14 @@ internal static class BackupPlace
         );
 
     /// <summary>The newest backup, if the text names a folder or a prefix. Else the text.</summary>
-    public static string Newest(string text, CancellationToken cancellationToken)
+    public static string Newest(string text, LoomBackupKeys? keys, CancellationToken cancellationToken)
     {
         if (IsUrl(text) ? IsObject(text, cancellationToken) : !Directory.Exists(text))
         {
             return text;
         }
 
-        return LoomBackup.List(OfMany(text), cancellationToken) is [.., var newest]
+        return BackupListing.Newest(BackupListing.Of(OfMany(text), keys, cancellationToken)) is { } newest
             ? newest.Path
             : throw CommandException.Failure(
                 $"{text} holds no backup",

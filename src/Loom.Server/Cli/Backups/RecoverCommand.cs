@@ -114,7 +114,7 @@ internal sealed class RecoverCommand
             LoomRecovery.RecoverAsync(plan, file, options, parsed.GetValue(bump), session.CancellationToken)
         );
         RecoverText.WriteMade(session.Data, survivors, plan, made);
-        RestoreCommand.NoteSettings(session, made);
+        RestoreCommand.Warn(session, made);
         Advise(session, made, SameFor(parsed, options));
         return ExitCode.Ok;
     }

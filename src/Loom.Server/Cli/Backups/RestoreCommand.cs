@@ -3,6 +3,7 @@ using Loom.Server.Cli.Cluster;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store;
+using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;
 
@@ -75,20 +76,45 @@ internal static class RestoreCommand
                 );
             }
 
-            NoteSettings(session, report);
+            WarnOfLaterCluster(session, input, report, options);
+            Warn(session, report);
             session.Note(dry ? "note: dry run, nothing was written" : Next(report));
             return ExitCode.Ok;
         });
     }
 
-    public static void NoteSettings(CommandSession session, LoomRestoreReport report)
+    public static void Warn(CommandSession session, LoomRestoreReport report)
     {
-        if (report.OldSettings.Count > 0)
+        foreach (string warning in report.Warnings())
         {
-            string old = string.Join(", ", report.OldSettings.Select(one => $"{one.Name} '{one.Value}'"));
-            session.Note(
-                $"note: the old cluster had these settings: {old}. The new one takes its settings from the flags of its first start. To change one later, run: loom config set NAME VALUE"
-            );
+            session.Note($"warning: {warning}");
+        }
+    }
+
+    /// <summary>Only a warning: that cluster may be the one that the other members have just formed of this backup.</summary>
+    private static void WarnOfLaterCluster(
+        CommandSession session,
+        BackupInput input,
+        LoomRestoreReport report,
+        LoomOptions options
+    )
+    {
+        try
+        {
+            List<LoomBackupFile> beside = BackupListing.Beside(input.Storage, input.Name, session.CancellationToken);
+            if (
+                report.Revision != report.Backup.Revision
+                && EarlierBackups.From(report.Revision.Number, beside, options) is { } later
+            )
+            {
+                session.Note(
+                    $"warning: the cluster {later.ClusterId:x} has reached revision {later.Revision}, so a new cluster would repeat revisions and fencing tokens. Empty the directory. Then restore {EarlierBackups.Argument(later)}, or this backup with --bump-revision {later.Revision?.Number + LoomBackup.DefaultRevisionBump}"
+                );
+            }
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The caller may read the one file, and not its folder.
         }
     }
 
@@ -116,5 +142,6 @@ internal static class RestoreCommand
             $"{report.Revision}, {BackupText.Compaction(report.CompactRevision.Number)}, epoch {report.Epoch}"
         );
         data.Fact("keys", $"{report.Backup.Keys}, {report.Records} records");
+        data.Fact("settings", report.SettingsText);
     }
 }

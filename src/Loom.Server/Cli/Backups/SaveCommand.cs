@@ -31,8 +31,7 @@ internal static class SaveCommand
             await using SnapshotSource source = new(session);
             if (path == "-" || NativeCalls.IsStandardOutput(path))
             {
-                await LocalFiles.RunAsync(() => PipeAsync(source, keys, session));
-                return ExitCode.Ok;
+                return ExitOf(await LocalFiles.RunAsync(() => PipeAsync(source, keys, session)), session);
             }
 
             (LoomBackupStorage storage, string name) = BackupPlace.OfOne(path);
@@ -41,8 +40,22 @@ internal static class SaveCommand
             );
             session.Progress.Clear();
             BackupText.Write(session.Data, report);
-            return ExitCode.Ok;
+            return ExitOf(report, session);
         });
+    }
+
+    /// <summary>A script that saves the backups of an emptied cluster must not go on as if all were well.</summary>
+    private static int ExitOf(LoomBackupReport report, CommandSession session)
+    {
+        if (report.Keys > 0)
+        {
+            return ExitCode.Ok;
+        }
+
+        session.Note(
+            "warning: the backup is saved, but holds no key. If the cluster should have keys, keep the older backups"
+        );
+        return ExitCode.Warning;
     }
 
     private static async Task<LoomBackupReport> PipeAsync(Stream source, LoomBackupKeys? keys, CommandSession session)

@@ -1,11 +1,12 @@
 using Loom.Store.Inspection;
+using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary>What <c>loom status</c> says while the members run different versions of Loom.</summary>
+/// <summary>What <c>loom status</c> says during an upgrade, until the feature level has risen.</summary>
 internal static class UpgradeLine
 {
-    /// <summary>An upgrade that is not finished: who is left, and what the cluster speaks until then. Null: there is none.</summary>
+    /// <summary>An upgrade that is not finished: which members are left, or how it ends. Null: there is none.</summary>
     /// <param name="newest">The view of the newest leader, or of a member that follows it.</param>
     /// <param name="responses">What each member says that responds.</param>
     public static string? Of(MemberReport newest, IReadOnlyList<MemberReport> responses)
@@ -18,9 +19,11 @@ internal static class UpgradeLine
                 .Where(pair => pair.Second > 0 && pair.Second < versions.Max())
                 .Select(pair => pair.First.Name),
         ];
-        return old.Length == 0
-            ? null
-            : $"The members use version {versions.Where(version => version > 0).Min()} of their protocol until {string.Join(", ", old)} {(old.Length == 1 ? "runs" : "run")} the newer version of Loom, too.";
+        return old.Length > 0
+                ? $"The feature level can rise only when {string.Join(", ", old)} {(old.Length == 1 ? "runs" : "run")} the newer version of Loom, too."
+            : LevelAdvice.Possible(responses) is { } level
+                ? $"{LevelAdvice.Describe(level, responses)} {NodeErrors.NoWayBack} To use the new features, run: loom config set feature-level {level}"
+            : null;
     }
 
     /// <summary>

@@ -25,7 +25,8 @@ internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
         own.RemoveParts(cancellationToken);
 
         using RaftSnapshot snapshot = await replica.CaptureAsync(cancellationToken).ConfigureAwait(false);
-        BackupName name = own.NameOf(now, StateHeader.Decode(snapshot.State.Header.Span).State.Revision);
+        StateHeader header = StateHeader.Decode(snapshot.State.Header.Span);
+        BackupName name = own.NameOf(now, header.State.Revision, header.LiveKeys);
         LoomBackupReport report = await BackupFile
             .WriteAsync(
                 own.Storage,

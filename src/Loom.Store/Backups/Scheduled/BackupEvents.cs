@@ -13,4 +13,7 @@ internal static class BackupEvents
     public static readonly EventId BackupFailed = new(3504, nameof(BackupFailed));
     public static readonly EventId BackupDeleted = new(3505, nameof(BackupDeleted));
     public static readonly EventId BackupNotDeleted = new(3506, nameof(BackupNotDeleted));
+    public static readonly EventId BackupEmpty = new(3550, nameof(BackupEmpty));
+    public static readonly EventId BackupRestored = new(3551, nameof(BackupRestored));
+    public static readonly EventId BackupNotRestored = new(3552, nameof(BackupNotRestored));
 }

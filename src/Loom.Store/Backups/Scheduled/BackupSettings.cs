@@ -1,3 +1,4 @@
+using System.Globalization;
 using Loom.Raft.Platform;
 
 namespace Loom.Store.Backups;
@@ -5,12 +6,21 @@ namespace Loom.Store.Backups;
 /// <summary>Checks the options of scheduled backups. It looks at no backup folder: a folder that hangs must not stop a start.</summary>
 internal static class BackupSettings
 {
+    /// <summary>The schedule of a member that takes no backups, and knows their place.</summary>
+    public const string Off = "off";
+
     private const string Folder = "LoomOptions.BackupDirectory (--backup-dir)";
     private const string Storage = "LoomOptions.BackupStorage (--backup-url)";
     private const string Schedule = "LoomOptions.BackupSchedule (--backup-schedule)";
     private const string KeyFile = "LoomOptions.BackupKeyFile (--backup-key-file)";
 
-    public static bool AreScheduled(LoomOptions options) => !string.IsNullOrEmpty(options.BackupSchedule);
+    public static bool HavePlace(LoomOptions options) => !string.IsNullOrEmpty(options.BackupSchedule);
+
+    public static bool AreScheduled(LoomOptions options) => HavePlace(options) && options.BackupSchedule != Off;
+
+    /// <summary>Null: the text is no id of a cluster.</summary>
+    public static ulong? ClusterId(string text) =>
+        ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id : null;
 
     /// <summary>
     /// Where the scheduled backups lie. A folder may be on a disk that a member needs. So a backup stops well above the
@@ -34,17 +44,26 @@ internal static class BackupSettings
     {
         bool hasFolder = !string.IsNullOrEmpty(options.BackupDirectory);
         bool hasStorage = options.BackupStorage is not null;
-        if (!AreScheduled(options))
+        if (options.IgnoreBackupsOf.FirstOrDefault(id => ClusterId(id) is null) is { } wrong)
         {
-            if (hasFolder || hasStorage || !string.IsNullOrEmpty(options.BackupKeyFile))
+            yield return $"LoomOptions.IgnoreBackupsOf (--ignore-backups-of) has '{wrong}': use ids of clusters, as loom backup list shows them.";
+        }
+
+        if (!HavePlace(options))
+        {
+            if (
+                hasFolder
+                || hasStorage
+                || (!string.IsNullOrEmpty(options.BackupKeyFile) && options.RestoreFrom.Length == 0)
+            )
             {
-                yield return $"{(hasFolder ? Folder : hasStorage ? Storage : KeyFile)} is set, but no backup is scheduled: set {Schedule}, for example to 6h.";
+                yield return $"{(hasFolder ? Folder : hasStorage ? Storage : KeyFile)} is set, but no backup is scheduled: set {Schedule}, for example to 6h. If other members take them, set it to {Off}.";
             }
 
             yield break;
         }
 
-        if (BackupTimes.Parse(options.BackupSchedule) is null)
+        if (AreScheduled(options) && BackupTimes.Parse(options.BackupSchedule) is null)
         {
             yield return $"{Schedule} is '{options.BackupSchedule}': use an interval from 1s to 8784h, such as 6h, or a cron expression such as '30 2 * * *'.";
         }

@@ -11,7 +11,8 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
 {
     public LoomBackupStorage Storage => storage;
 
-    public BackupName NameOf(DateTimeOffset time, long revision) => new(options.Name, cluster, time, revision);
+    public BackupName NameOf(DateTimeOffset time, long revision, long keys) =>
+        new(options.Name, cluster, time, revision, keys);
 
     /// <summary>Newest first. The revision decides before the time, because a clock can be set back.</summary>
     public List<BackupName> List(CancellationToken cancellationToken) =>
@@ -62,7 +63,10 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
     {
         List<BackupName> all = List(cancellationToken);
         IEnumerable<BackupName> daily = all.DistinctBy(name => name.Time.UtcDateTime.Date).Take(options.BackupKeepDays);
-        foreach (BackupName old in all.Skip(options.BackupKeep).Except(daily).Reverse())
+
+        // After all keys were deleted by mistake, empty backups must not push the last full one out.
+        IEnumerable<BackupName> filled = all.Where(name => name.Keys > 0).Take(1);
+        foreach (BackupName old in all.Skip(options.BackupKeep).Except(daily).Except(filled).Reverse())
         {
             string name = old.ToString();
             if (name != taken.ToString() && TryDelete(name, () => storage.Delete(name, cancellationToken)))

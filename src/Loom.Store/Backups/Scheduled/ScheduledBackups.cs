@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Loom.Store.Diagnostics;
 using Loom.Store.Replica;
+using Loom.Store.State;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -34,6 +35,9 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     private long failures;
     private volatile string? failure;
 
+    // False while all attempts have found nothing to save.
+    private volatile bool hasBackup;
+
     // UTC ticks at which the attempt under way began; 0: there is none.
     private long attemptBegan;
 
@@ -47,7 +51,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         meter = CreateMeter();
         replica.BackupProblem = Problem;
         replica.LastBackup = () =>
-            Volatile.Read(ref lastSuccess) is > 0 and long seconds ? DateTimeOffset.FromUnixTimeSeconds(seconds) : null;
+            hasBackup ? DateTimeOffset.FromUnixTimeSeconds(Volatile.Read(ref lastSuccess)) : null;
         CancellationToken stop = closing.Token;
         running = Task.Run(() => RunAsync(stop));
     }
@@ -82,7 +86,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
             "loom.backup.last_success_timestamp",
             () => Volatile.Read(ref lastSuccess),
             "s",
-            "Unix time at which the last good scheduled backup of this member began; 0: there is none."
+            "Unix time at which the last good scheduled backup of this member began, or found nothing to save; 0: there is none."
         );
         _ = created.CreateObservableCounter(
             "loom.backup.failures",
@@ -101,7 +105,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         }
 
         OwnBackups own = new(storage, options, replica.Status.Raft.ClusterId, log);
-        DateTimeOffset? last = null;
+        BackupName? last = null;
         for (int inRow = 0; ; )
         {
             try
@@ -150,32 +154,74 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         }
     }
 
-    /// <summary>When the newest backup in the storage began. A time in the future would silence the alert on its age.</summary>
-    private DateTimeOffset? Recall(OwnBackups own, CancellationToken stop)
+    /// <summary>The newest backup in the storage. A time in the future would silence the alert on its age.</summary>
+    private BackupName? Recall(OwnBackups own, CancellationToken stop)
     {
         DateTimeOffset now = time.GetUtcNow();
-        DateTimeOffset? last = own.List(stop).Find(name => name.Time <= now)?.Time;
-        Volatile.Write(ref lastSuccess, last?.ToUnixTimeSeconds() ?? 0);
+        BackupName? last = own.List(stop).Find(name => name.Time <= now);
+        Volatile.Write(ref lastSuccess, last?.Time.ToUnixTimeSeconds() ?? 0);
+        hasBackup = last is not null;
         return last;
     }
 
-    private async Task WaitUntilDueAsync(DateTimeOffset? last, CancellationToken stop)
+    /// <summary>The first keys of a cluster make a backup due at once, because an import brings all its data as one step.</summary>
+    private async Task WaitUntilDueAsync(BackupName? last, CancellationToken stop)
     {
-        for (DateTimeOffset now = time.GetUtcNow(); !times.IsDue(last, now); now = time.GetUtcNow())
+        bool awaitsKeys = last?.Revision == MachineState.Initial.Revision;
+        while (true)
         {
-            double left = Math.Ceiling((times.After(last!.Value) - now).TotalMilliseconds);
-            await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(left, LongestStep.TotalMilliseconds)), time, stop)
+            DateTimeOffset now = time.GetUtcNow();
+            StateGeneration state = replica.Machine.Current;
+            bool isDue = times.IsDue(last?.Time, now) || (awaitsKeys && state.Revision > last!.Revision);
+            if (isDue && state.Import is null)
+            {
+                return;
+            }
+
+            double left = isDue ? double.MaxValue : Math.Ceiling((times.After(last!.Time) - now).TotalMilliseconds);
+            TimeSpan step = isDue || awaitsKeys ? ShortStep : LongestStep;
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(left, step.TotalMilliseconds)), time, stop)
                 .ConfigureAwait(false);
         }
     }
 
-    /// <summary>Returns when the backup began.</summary>
-    private async Task<DateTimeOffset> TakeAsync(OwnBackups own, CancellationToken stop)
+    /// <summary>A cluster that nothing was written to gets no file, and the result is only the name that it would have.</summary>
+    private async Task<BackupName> TakeAsync(OwnBackups own, CancellationToken stop)
     {
         DateTimeOffset began = await CatchUpAsync(stop).ConfigureAwait(false);
+        StateGeneration state = replica.Machine.ServingKeys;
+        if (!hasBackup && state.Epoch == 0)
+        {
+            EarlierBackups.RequireNone(storage, replica.Status.Raft.ClusterId, options, stop);
+        }
+
+        long first = MachineState.Initial.Revision;
+        if (!hasBackup && state.Revision == first && state.Auth.State.Users.Count == 0)
+        {
+            Volatile.Write(ref lastSuccess, began.ToUnixTimeSeconds());
+            return own.NameOf(began, first, keys: 0);
+        }
+
         long clock = time.GetTimestamp();
         LoomBackupReport report = await new BackupAttempt(replica, own).RunAsync(began, stop).ConfigureAwait(false);
         Volatile.Write(ref lastSuccess, began.ToUnixTimeSeconds());
+        hasBackup = true;
+        Log(report, time.GetElapsedTime(clock));
+        return own.NameOf(began, report.Revision.Number, report.Keys);
+    }
+
+    private void Log(LoomBackupReport report, TimeSpan took)
+    {
+        if (report.Keys == 0)
+        {
+            log.LogWarning(
+                BackupEvents.BackupEmpty,
+                "The backup {Path} holds no key. Retention keeps the newest backup that has keys.",
+                report.Path
+            );
+            return;
+        }
+
         log.LogInformation(
             BackupEvents.BackupTaken,
             "The backup {Path} has passed its test restore: revision {Revision}, {Keys} keys, {Bytes} bytes, {Seconds:0.0} s, hash {Hash}.",
@@ -183,10 +229,9 @@ internal sealed class ScheduledBackups : IAsyncDisposable
             report.Revision.Number,
             report.Keys,
             report.Bytes,
-            time.GetElapsedTime(clock).TotalSeconds,
+            took.TotalSeconds,
             report.Hash
         );
-        return began;
     }
 
     /// <summary>

@@ -25,19 +25,20 @@ internal static class Ailments
         File.WriteAllText(options.PeerTls.CertificateFile, certificate.ExportCertificatePem());
         File.WriteAllText(options.PeerTls.KeyFile, key.ExportPkcs8PrivateKeyPem());
 
-        // No folder can be made below a file.
+        // No folder can be made in the place of a file.
         options.BackupSchedule = "24h";
-        options.BackupDirectory = Path.Combine(
-            options.Datacenter == "west" ? options.PeerTls.KeyFile : folder,
-            "backups"
-        );
+        options.BackupDirectory =
+            options.Datacenter == "west" ? options.PeerTls.KeyFile : Path.Combine(folder, "backups");
     }
 
     /// <summary>Until each member has taken its backup, or has failed to.</summary>
-    public static Task SettleAsync(Fleet fleet, params string[] names) =>
-        TestSupport.Wait.UntilAsync(() =>
+    public static async Task SettleAsync(Fleet fleet, params string[] names)
+    {
+        await fleet[names[0]].PutAsync("saved", "yes");
+        await TestSupport.Wait.UntilAsync(() =>
             names
                 .Select(name => ((LoomStore)fleet[name]).Replica)
                 .All(replica => replica.LastBackup() is not null || replica.BackupProblem() is not null)
         );
+    }
 }

@@ -1,0 +1,81 @@
+namespace Loom.Store.Backups;
+
+/// <summary>
+/// The backups of other clusters at the place of this member's. After the loss of all disks they are the only sign that a
+/// cluster existed. So no empty cluster begins beside them until the operator has chosen (N6).
+/// </summary>
+internal static class EarlierBackups
+{
+    /// <summary>Why this member must not form an empty cluster, with the ways out; null: it may.</summary>
+    public static string? Obstacle(LoomOptions options, CancellationToken cancellationToken)
+    {
+        LoomBackupStorage storage = BackupSettings.StorageOf(options);
+        try
+        {
+            return Choice(storage, Find(storage, options, cancellationToken), options);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or LoomException)
+        {
+            return $"it cannot see whether {storage.Location} holds the backups of an earlier cluster. {exception.Message} "
+                + "To begin empty without that check, make the first start without a backup schedule";
+        }
+    }
+
+    /// <summary>
+    /// Before the first backup of a cluster that began empty. Its voters may have formed it without knowing this place.
+    /// </summary>
+    /// <exception cref="IOException">The place holds backups of other clusters, and none of this one.</exception>
+    public static void RequireNone(
+        LoomBackupStorage storage,
+        ulong cluster,
+        LoomOptions options,
+        CancellationToken cancellationToken
+    )
+    {
+        List<LoomBackupFile> all = Find(storage, options, cancellationToken);
+
+        // Another member has passed this check. A backup that was saved by hand has not.
+        if (
+            !all.Exists(file => file.ClusterId == cluster && file.Member is not null)
+            && Choice(storage, [.. all.Where(file => file.ClusterId != cluster)], options) is { } choice
+        )
+        {
+            throw new IOException($"This cluster began empty, and {choice}.");
+        }
+    }
+
+    /// <summary>
+    /// The backup that shows that a later cluster has used the revisions from this one on; null: there is none. A restore
+    /// would repeat them, and with them the fencing tokens of locks.
+    /// </summary>
+    public static LoomBackupFile? From(long revision, IEnumerable<LoomBackupFile> files, LoomOptions options) =>
+        files
+            .Where(file => file.Revision?.Number >= revision && !IsIgnored(file, options))
+            .MaxBy(file => file.Revision?.Number);
+
+    /// <summary>As a shell takes it: a URL may have parameters.</summary>
+    public static string Argument(LoomBackupFile file) =>
+        file.Path.AsSpan().ContainsAny("?& ") ? $"'{file.Path}'" : file.Path;
+
+    private static List<LoomBackupFile> Find(
+        LoomBackupStorage storage,
+        LoomOptions options,
+        CancellationToken cancellationToken
+    ) => BackupListing.Identified(storage, BackupSettings.Keys(options), cancellationToken);
+
+    private static bool IsIgnored(LoomBackupFile file, LoomOptions options) =>
+        options.IgnoreBackupsOf.Any(id => BackupSettings.ClusterId(id) == file.ClusterId);
+
+    private static string? Choice(LoomBackupStorage storage, List<LoomBackupFile> others, LoomOptions options)
+    {
+        if (BackupListing.Newest([.. others.Where(file => !IsIgnored(file, options))]) is not { } newest)
+        {
+            return null;
+        }
+
+        string ids = string.Join(',', others.Select(file => file.ClusterId).Distinct().Order().Select(id => $"{id:x}"));
+        return $"{storage.Location} holds backups of the cluster {newest.ClusterId:x}. The newest has {newest.Keys} keys. "
+            + $"To restore it (LoomOptions.RestoreFrom), start each voter with --restore-from {Argument(newest)} and without data. "
+            + $"To go on without that data (LoomOptions.IgnoreBackupsOf), add --ignore-backups-of {ids} to this member";
+    }
+}
