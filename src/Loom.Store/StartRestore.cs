@@ -133,16 +133,20 @@ internal static class StartRestore
         }
     }
 
-    private static void Announce(LoomRestoreReport report, ILogger log) =>
-        log.Log(
-            report.Warnings().Any() ? LogLevel.Warning : LogLevel.Information,
+    private static void Announce(LoomRestoreReport report, ILogger log)
+    {
+        log.LogInformation(
             BackupEvents.BackupRestored,
-            "This member is restored from {Path}, with {Keys} keys of the cluster {Cluster:x}. It begins at revision {Revision}, with the settings {Settings}.{Warnings}",
+            "This member is restored from {Path}, with {Keys} keys of the cluster {Cluster:x}. It begins at revision {Revision}, with the settings {Settings}.",
             report.Backup.Path,
             report.Backup.Keys,
             report.Backup.ClusterId,
             report.Revision.Number,
-            report.SettingsText,
-            string.Concat(report.Warnings().Select(warning => $" Note that {warning}."))
+            report.SettingsText
         );
+        foreach (string warning in report.Warnings())
+        {
+            log.LogWarning(BackupEvents.RestoreDiffers, "After the restore, {Warning}", warning);
+        }
+    }
 }

@@ -100,11 +100,12 @@ internal sealed class Moves(SimCluster cluster, SimRandom random)
         if (member is { IsUp: true, Setup.IsOld: false })
         {
             cluster.Trace.Add(member.Number, "is asked for the feature level {0}", level);
-            _ = member.ChangeMembers(
+            SimMember.Ticket ticket = member.ChangeMembers(
                 new MembershipChange([]) { Setting = (ClusterSettings.Level, ClusterSettings.Text(level)) },
                 5 * cluster.Swarm.ElectionTimeout,
                 _ => { }
             );
+            ticket.OnProcessEnd = () => { };
         }
     }
 

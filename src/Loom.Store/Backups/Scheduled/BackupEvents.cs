@@ -16,4 +16,5 @@ internal static class BackupEvents
     public static readonly EventId BackupEmpty = new(3550, nameof(BackupEmpty));
     public static readonly EventId BackupRestored = new(3551, nameof(BackupRestored));
     public static readonly EventId BackupNotRestored = new(3552, nameof(BackupNotRestored));
+    public static readonly EventId RestoreDiffers = new(3553, nameof(RestoreDiffers));
 }
