@@ -81,6 +81,56 @@ tests:
               summary: Members of loom have no connection to the member c3.
               description: Run loom status. Check that this member runs, and check its peer port and its certificate.
 
+  - name: "LoomDateWrong: a date that is behind counts, and one that is a little off does not"
+    interval: 1m
+    input_series:
+      - {series: 'loom_raft_date_ahead_seconds{job="loom", instance="a"}', values: -90x20}
+      - {series: 'loom_raft_date_ahead_seconds{job="loom", instance="b"}', values: 4x20}
+    alert_rule_test:
+      - {alertname: LoomDateWrong, eval_time: 4m, exp_alerts: []}
+      - alertname: LoomDateWrong
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, instance: a}
+            exp_annotations:
+              summary: The date of a differs from that of its cluster.
+              description: Jobs and backups keep their times, but this server may refuse good certificates. Synchronize its clock.
+
+  - name: "LoomNoAgreedDate: a member that hears no other is quiet"
+    interval: 1m
+    input_series:
+      - {series: 'loom_raft_has_date{job="loom", instance="a"}', values: 0x20}
+      - {series: 'loom_raft_has_leader{job="loom", instance="a"}', values: 1x20}
+      - {series: 'loom_raft_has_date{job="loom", instance="b"}', values: 0x20}
+      - {series: 'loom_raft_has_leader{job="loom", instance="b"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: LoomNoAgreedDate, eval_time: 4m, exp_alerts: []}
+      - alertname: LoomNoAgreedDate
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loom, instance: a}
+            exp_annotations:
+              summary: a knows no date of its cluster.
+              description: Jobs wait, because the dates of the running members differ. Run loom doctor. Synchronize the clocks, or start another member.
+
+  - name: "LoomClockRateWrong: only the leader's view counts"
+    interval: 1m
+    input_series:
+      - {series: 'loom_raft_peer_clock_differs{job="loom", instance="a", peer="c3"}', values: 1x20}
+      - {series: 'loom_raft_peer_clock_differs{job="loom", instance="a", peer="b2"}', values: 0x20}
+      - {series: 'loom_raft_is_leader{job="loom", instance="a"}', values: 1x20}
+      - {series: 'loom_raft_peer_clock_differs{job="loom", instance="c", peer="a1"}', values: 1x20}
+      - {series: 'loom_raft_is_leader{job="loom", instance="c"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: LoomClockRateWrong, eval_time: 1m, exp_alerts: []}
+      - alertname: LoomClockRateWrong
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, instance: a, peer: c3}
+            exp_annotations:
+              summary: The clocks of the member c3 and of the leader a run at different rates.
+              description: That member gets no read lease. Run loom doctor, which says whose clock is wrong.
+
   - name: "LoomLeaderChangesOften: the three changes of an upgrade are quiet"
     interval: 1m
     input_series:

@@ -43,6 +43,30 @@ groups:
           summary: Members of {{ $labels.job }} have no connection to the member {{ $labels.peer }}.
           description: Run loom status. Check that this member runs, and check its peer port and its certificate.
 
+      - alert: LoomDateWrong
+        expr: abs(loom_raft_date_ahead_seconds) > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The date of {{ $labels.instance }} differs from that of its cluster.
+          description: Jobs and backups keep their times, but this server may refuse good certificates. Synchronize its clock.
+
+      - alert: LoomNoAgreedDate
+        expr: loom_raft_has_date == 0 and on (job, instance) loom_raft_has_leader == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows no date of its cluster."
+          description: Jobs wait, because the dates of the running members differ. Run loom doctor. Synchronize the clocks, or start another member.
+
+      - alert: LoomClockRateWrong
+        expr: loom_raft_peer_clock_differs == 1 and on (job, instance) loom_raft_is_leader == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The clocks of the member {{ $labels.peer }} and of the leader {{ $labels.instance }} run at different rates.
+          description: That member gets no read lease. Run loom doctor, which says whose clock is wrong.
+
       - alert: LoomLeaderChangesOften
         expr: max by (job) (increase(loom_raft_leader_changes_total[15m])) > 4
         for: 5m

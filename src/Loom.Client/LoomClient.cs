@@ -61,7 +61,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
     public ILoomAuth Auth => field ??= new ClientAuth(calls);
 
     /// <inheritdoc/>
-    public TimeProvider Time => TimeProvider.System;
+    public TimeProvider Time => calls.Core.Time;
 
     /// <inheritdoc/>
     public JsonSerializerOptions? JsonOptions => calls.Core.Settings.JsonOptions;

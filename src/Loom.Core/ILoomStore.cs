@@ -78,8 +78,9 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     ILoomStore As(LoomIdentity identity);
 
     /// <summary>
-    /// The clock by which holders of this store's leases renew them. It is <see cref="TimeProvider.System"/>, except in a
-    /// store of the package Loom.Testing, whose clock the test moves. It can be read before the store is open.
+    /// The clock of jobs, schedules and renewals. Its date is the cluster's: the median of the members' dates, within about
+    /// a second. Until the store has first heard its cluster, it is the date of this machine. Its timers are the system's.
+    /// In a store of the package Loom.Testing, the test moves this clock. It can be read before the store is open.
     /// </summary>
     TimeProvider Time { get; }
 

@@ -19,7 +19,7 @@ public static class LoomBuilderExtensions
     /// <remarks>
     /// Setting an entry is one write, flushed on a majority of the voters. Key and value must fit
     /// <c>LoomOptions.MaxRequestBytes</c>. Errors are those of the store: <see cref="LoomException"/>. The clock is
-    /// the host's <see cref="TimeProvider"/>, unless the store has one of its own (<see cref="ILoomStore.Time"/>).
+    /// <see cref="ILoomStore.Time"/>. A <see cref="TimeProvider"/> that the host registers replaces it, except in a store of Loom.Testing.
     /// </remarks>
     /// <param name="builder">The store.</param>
     /// <param name="prefix">Begins the key of each entry, such as <c>cache/</c>. Put nothing else under it.</param>
@@ -92,9 +92,13 @@ public static class LoomBuilderExtensions
         return builder;
     }
 
-    /// <summary>A store of a test has its own clock, by which its leases end.</summary>
+    /// <summary>A host's own clock counts, except beside the store of a test: the leases end by the clock of that store.</summary>
     private static TimeProvider ClockOf(ILoomStore store, IServiceProvider provider) =>
-        store.Time == TimeProvider.System ? provider.GetService<TimeProvider>() ?? store.Time : store.Time;
+        provider.GetService<TimeProvider>() is { } own
+        && own != TimeProvider.System
+        && (store.Time == TimeProvider.System || store.Time.GetType().Assembly == typeof(ILoomStore).Assembly)
+            ? own
+            : store.Time;
 
     private static ILogger LogOf(IServiceProvider provider) =>
         provider.GetRequiredService<ILoggerFactory>().CreateLogger("Loom.Extensions.Cache");

@@ -36,6 +36,9 @@ public sealed class RaftNode : IRaftNode
         captures = new StateCaptures(host, options);
     }
 
+    /// <summary>The date that the members agree on (T6).</summary>
+    internal AgreedDate Date => host.Date;
+
     /// <summary>
     /// Opens the data directory and starts the replica. Returns when it runs; a cluster that is not formed yet forms in
     /// the background (see <see cref="WaitForLeaderAsync"/> and <see cref="RaftNodeStatus.Problem"/>). The machine is

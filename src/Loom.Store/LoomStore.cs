@@ -85,7 +85,11 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     internal Lazy<JsonSerializerOptions?>? JsonOfHost { get; init; }
 
     /// <summary>The clock that the replica will have: the services of a host may ask for it when they are made.</summary>
-    internal TimeProvider TimeBeforeOpen { get; set; } = TimeProvider.System;
+    internal TimeProvider TimeBeforeOpen
+    {
+        get => field ??= new StoreTime(() => (Volatile.Read(ref access)?.Replica.Time as StoreTime)?.Date);
+        set;
+    }
 
     /// <summary>Whether there is a replica to call. Once open, a store stays so, also when it is closed.</summary>
     internal bool IsOpen => Volatile.Read(ref access) is not null;

@@ -85,6 +85,7 @@ internal static class LoomStoreFactory
                 Certificates = MonitorCertificates(copy),
                 ClusterToken = () => node.ClusterToken,
             };
+            machine.Audit?.DateBy(replica.Time);
             new DashboardRpcHandlers(replica).Register(node.Rpc);
             replica.Inspector = new MemberInspector(node, replica, metrics);
             replica.Backups = ScheduledBackups.Start(replica);

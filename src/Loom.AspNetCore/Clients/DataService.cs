@@ -4,6 +4,7 @@ using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
 using Loom.Raft;
 using Loom.Store;
+using Loom.Store.Model;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;
@@ -27,20 +28,24 @@ internal sealed class DataService(
     {
         LoomStatus status = store.Status;
         RaftNodeStatus raft = status.Raft;
-        return Task.FromResult(
-            new HelloResponse
+        HelloResponse hello = new()
+        {
+            ClusterId = raft.ClusterId,
+            Datacenter = status.Configuration.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
+            Ready = health.Refusal is null,
+            Members =
             {
-                ClusterId = raft.ClusterId,
-                Datacenter = status.Configuration.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
-                Ready = health.Refusal is null,
-                Members =
-                {
-                    from member in status.Configuration.Members
-                    from url in addresses.Of(member, raft)
-                    select new MemberAddress { Datacenter = member.Datacenter, ClientUrl = url },
-                },
-            }
-        );
+                from member in status.Configuration.Members
+                from url in addresses.Of(member, raft)
+                select new MemberAddress { Datacenter = member.Datacenter, ClientUrl = url },
+            },
+        };
+        if (StoreTime.IsAgreed(store.Time))
+        {
+            hello.DateMicros = (store.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        }
+
+        return Task.FromResult(hello);
     }
 
     public override async Task<IdentifyResponse> Identify(IdentifyRequest request, ServerCallContext context)

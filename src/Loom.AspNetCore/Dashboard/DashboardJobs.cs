@@ -24,7 +24,7 @@ internal static class DashboardJobs
             ? ([one], false)
             : QueueSurvey.NamesOf(call.Store);
         List<JsonNode> rows = [];
-        foreach (LoomJobs queue in names.Select(name => Queue(name, QueueSurvey.Local(call.Store))))
+        foreach (LoomJobs queue in names.Select(name => Queue(name, QueueSurvey.Local(call.Store), call.Store.Time)))
         {
             QueueReport status = await QueueSurvey.OfAsync(call.Store, queue, call.Token);
             rows.Add(
@@ -97,7 +97,8 @@ internal static class DashboardJobs
         return (read, token) => reads++ < MostReads ? local(read, token) : throw new OperationCanceledException();
     }
 
-    public static LoomJobs Queue(DashboardCall call, TransactionRunner run) => Queue(call.Text("queue"), run);
+    public static LoomJobs Queue(DashboardCall call, TransactionRunner run) =>
+        Queue(call.Text("queue"), run, call.Store.Time);
 
     /// <summary>Any client may have written a record, so its texts have no bound of their own.</summary>
     public static string? Cut(string? text, int most = LongestText) => text?.Length > most ? text[..most] + "…" : text;
@@ -119,11 +120,11 @@ internal static class DashboardJobs
             ["error"] = Cut(job.Error)?.Split('\r', '\n')[0],
         };
 
-    private static LoomJobs Queue(string name, TransactionRunner run)
+    private static LoomJobs Queue(string name, TransactionRunner run, TimeProvider time)
     {
         try
         {
-            return new LoomJobs(run, name);
+            return new LoomJobs(run, name, time);
         }
         catch (ArgumentException)
         {

@@ -116,15 +116,22 @@ internal static class Checks
     public static readonly Check ClockOffset = Add(
         "clock-offset",
         "A clock is wrong",
-        "The clock is more than a second away from most other members. Writes and leases stay safe. Certificates, schedules of jobs and times in logs go wrong.",
+        "A member's date is more than a second away from most other members, or an observer's more than two. Writes, leases, jobs and backups go by the cluster's clocks. That machine may refuse good certificates, and its logs have wrong times. If no majority says which date is right, jobs wait, and the finding is critical.",
         "Synchronize the clocks of all machines, for example with chrony or systemd-timesyncd."
     );
 
     public static readonly Check ClockRate = Add(
         "clock-rate",
         "A clock runs too fast or too slow",
-        "Read leases assume that each clock's rate is within 10 percent of true time. This one differs from most others by more than 1 percent. Above 10 percent, a read by lease may be stale, and the finding is critical. Without read leases it is a note.",
-        "Limit how fast the time service corrects the clock. For chrony, set: maxslewrate 1000. Check the clock source of a virtual machine. Until then, keep read leases off: loom config set read-leases off."
+        "Leases assume that each clock's rate is within 10 percent of true time. This one differs from most others by more than 1 percent. Above 10 percent, the member gets no read lease, and grants none as a leader. With read leases the finding is then critical. A smaller difference without read leases is a note.",
+        "Limit how fast the time service corrects the clock. For chrony, set: maxslewrate 1000. Check the clock source of a virtual machine."
+    );
+
+    public static readonly Check ClockPaused = Add(
+        "clock-paused",
+        "A clock stood still",
+        "Within the last hour, a machine was paused together with its clock for a second or more. Just after the pause, its reads by a read lease or of bounded age may have been stale. No write was lost. For an observer, and without read leases, this is a note.",
+        "Stop a member before you pause its virtual machine, or take a snapshot of it. The finding ends after an hour, or when that process restarts."
     );
 
     public static readonly Check ReadLeasesWouldHelp = Add(

@@ -23,6 +23,7 @@ internal static class Diagnosis
             .. MemberRules.Of(cluster),
             .. PlacementRules.Of(cluster),
             .. LinkRules.Of(cluster),
+            .. ClockRules.Of(cluster),
             .. ReadLeaseRules.Of(cluster),
             .. SamenessRules.Of(cluster),
             .. SpaceRules.Of(cluster),

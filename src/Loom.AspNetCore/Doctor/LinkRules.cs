@@ -2,11 +2,9 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>The network between each pair of members, and their clocks.</summary>
+/// <summary>The network between each pair of members.</summary>
 internal static class LinkRules
 {
-    private const double ClockLimitMilliseconds = 1000;
-
     public static IEnumerable<Finding> Of(ClusterView cluster)
     {
         // The links of a member that is down would only repeat that finding.
@@ -15,12 +13,8 @@ internal static class LinkRules
             from at in Enumerable.Range(0, running.Length)
             from other in running.Skip(at + 1)
             select OfPair(running[at], other);
-        return pairs.Concat(cluster.Examined.Select(Clock)).OfType<Finding>();
+        return pairs.OfType<Finding>();
     }
-
-    /// <summary>The median of what the other members' clocks are behind this one's; null: none was measured.</summary>
-    public static double? ClockAhead(MemberReport facts) =>
-        Median(facts.Root!.Links.Select(link => -link.ClockOffsetMilliseconds).OfType<double>());
 
     private static Finding? OfPair(ExaminedMember one, ExaminedMember other)
     {
@@ -64,30 +58,6 @@ internal static class LinkRules
             )
             : null;
     }
-
-    /// <summary>One wrong clock differs from all others, and each right one only from that one.</summary>
-    private static Finding? Clock(Examined one)
-    {
-        LinkReport[] measured = [.. one.Root.Links.Where(link => link.ClockOffsetMilliseconds is not null)];
-        double[] far =
-        [
-            .. measured
-                .Where(link =>
-                    Math.Abs(link.ClockOffsetMilliseconds!.Value) - link.ClockErrorMilliseconds > ClockLimitMilliseconds
-                )
-                .Select(link => -link.ClockOffsetMilliseconds!.Value),
-        ];
-        return 2 * far.Length > measured.Length && Median(far) is { } ahead
-            ? Checks.ClockOffset.Warning(
-                $"The clock of {one.Name} is {Words.Time(ahead)} {(ahead > 0 ? "ahead of" : "behind")} {Words.Count(far.Length, "other member")}.",
-                one.Name
-            )
-            : null;
-    }
-
-    /// <summary>Of two in the middle, the one nearer to zero.</summary>
-    private static double? Median(IEnumerable<double> values) =>
-        values.OrderBy(Math.Abs).ToArray() is { Length: > 0 } sorted ? sorted[(sorted.Length - 1) / 2] : null;
 
     /// <summary>What one examined member says of another member.</summary>
     private sealed record Side(ExaminedMember From, ExaminedMember To, LinkReport Link)

@@ -1,16 +1,10 @@
 using System.Globalization;
-using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Whether the clocks keep what read leases assume (G2), and whether leases suit the load of the last minute.</summary>
+/// <summary>Whether read leases suit the load of the last minute.</summary>
 internal static class ReadLeaseRules
 {
-    private const double RatedErrorPercent = 10;
-
-    /// <summary>A healthy clock is far below this, so the operator hears of a fault before it is dangerous.</summary>
-    private const double UnusualPercent = 1;
-
     private const double FarMilliseconds = 5;
     private const double ManyPerSecond = 10;
     private const double ReadsForEachWrite = 5;
@@ -22,49 +16,6 @@ internal static class ReadLeaseRules
     public static IEnumerable<Finding> Of(ClusterView cluster)
     {
         bool areOn = cluster.Examined.Any(one => one.Facts.ReadLeaseMilliseconds > 0);
-        return
-        [
-            .. cluster.Members.Select(member => Clock(member, cluster, areOn)).OfType<Finding>(),
-            .. OfLoad(cluster, areOn),
-        ];
-    }
-
-    /// <summary>One wrong clock differs from all others, and each right one only from that one.</summary>
-    private static Finding? Clock(ExaminedMember member, ClusterView cluster, bool areOn)
-    {
-        LinkReport[] measured =
-        [
-            .. cluster
-                .Examined.Select(other => other.LinkTo(member))
-                .OfType<LinkReport>()
-                .Where(link => link.ClockFasterPercent is not null),
-        ];
-
-        // A right clock may lie between a fast one and a slow one. So only differences in one direction add up.
-        LinkReport[] off = measured
-            .Where(link => AtLeast(link) > UnusualPercent)
-            .GroupBy(link => link.ClockFasterPercent > 0, (_, links) => links.ToArray())
-            .MaxBy(links => links.Length)
-            ?? [];
-        if (2 * off.Length <= measured.Length)
-        {
-            return null;
-        }
-
-        LinkReport least = off.MinBy(AtLeast)!;
-        double faster = least.ClockFasterPercent!.Value;
-        string seen =
-            $"The clock of {member.Name} runs {Number(Math.Abs(faster))} % {(faster > 0 ? "faster" : "slower")} than that of {Words.Count(off.Length, "other member")}.";
-        return areOn
-            ? Checks.ClockRate.CriticalIf(AtLeast(least) > RatedErrorPercent, seen, member.Name)
-            : Checks.ClockRate.Note(seen, member.Name);
-    }
-
-    private static double AtLeast(LinkReport link) =>
-        Math.Abs(link.ClockFasterPercent!.Value) - link.ClockFasterErrorPercent;
-
-    private static IEnumerable<Finding> OfLoad(ClusterView cluster, bool areOn)
-    {
         Examined? leader = cluster.Examined.Where(one => one.Facts.Role == "leader").MaxBy(one => one.Facts.Term);
         double[] counted =
         [

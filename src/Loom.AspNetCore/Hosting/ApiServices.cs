@@ -31,7 +31,7 @@ internal static class ApiServices
         services.AddSingleton(new ResponseBudget(settings.Limits.ResponseMemoryBytes, settings.Limits.QueueTimeout));
         if (settings.SignedTokens is { } signed)
         {
-            services.AddSingleton(signed);
+            services.AddSingleton(_ => signed.By(store().Time));
         }
 
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<HealthProbe>(provider, store()));

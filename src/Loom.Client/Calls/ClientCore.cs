@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Loom.Client.Connections;
 using Loom.Client.Options;
 using Loom.Store.Diagnostics;
+using Loom.Store.Model;
 
 namespace Loom.Client.Calls;
 
@@ -11,12 +12,15 @@ internal sealed class ClientCore : IAsyncDisposable
     public ClientCore(ClientSettings settings)
     {
         Settings = settings;
+        Time = new StoreTime(() => settings.Date);
         Servers = new ServerChoice(settings);
         Runner = new CallRunner(settings, Servers);
         Writes = new SessionWrites(Runner, Seen);
     }
 
     public ClientSettings Settings { get; }
+
+    public TimeProvider Time { get; }
 
     public ServerChoice Servers { get; }
 

@@ -1,4 +1,5 @@
 using Loom.Client.Options;
+using Loom.Platform;
 using Loom.Store;
 using Microsoft.Extensions.Logging;
 
@@ -130,6 +131,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private void Adopt(ServerConnection server, string why)
     {
         ServerConnection? old = current;
+        server.FollowDate(OnDate);
         (failure, current) = (null, server);
         server.Follow(OnHealthChanged, closed.Token);
         old?.Leave();
@@ -141,6 +143,12 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
             server.Hello.Datacenter,
             why
         );
+    }
+
+    private void OnDate(DateSample sample)
+    {
+        settings.Date.Follow(sample);
+        settings.Date.LogChange(settings.Log);
     }
 
     private void OnHealthChanged()

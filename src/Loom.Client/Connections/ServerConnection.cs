@@ -4,6 +4,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Options;
 using Loom.Client.Protos;
+using Loom.Platform;
 
 namespace Loom.Client.Connections;
 
@@ -31,6 +32,8 @@ internal sealed class ServerConnection : IDisposable
     private readonly CancellationTokenSource left = new();
     private Timer? timer;
     private Action? changed;
+    private Action<DateSample>? dated;
+    private DateSample date;
     private CancellationTokenRegistration closing;
     private volatile ServerHealth health;
     private volatile bool wasHeard;
@@ -110,6 +113,9 @@ internal sealed class ServerConnection : IDisposable
         closing = closed.UnsafeRegister(_ => Dispose(), null);
     }
 
+    /// <summary>Passes on the date of the greeting now, and that of each later ping.</summary>
+    public void FollowDate(Action<DateSample> onDate) => (dated = onDate)(date);
+
     /// <summary>A caller waits for this server, until it disposes of the result.</summary>
     /// <param name="requestBytes">The size of the request.</param>
     /// <param name="mustFinish">The call cannot be repeated elsewhere, so it may go on while the server responds.</param>
@@ -160,10 +166,16 @@ internal sealed class ServerConnection : IDisposable
 
     private async Task<HelloResponse> HelloAsync(CancellationToken token)
     {
+        long askedAt = MonotonicClock.Nanoseconds;
         using AsyncUnaryCall<HelloResponse> call = Data.HelloAsync(new HelloRequest(), cancellationToken: token);
         try
         {
-            return await call.ResponseAsync.ConfigureAwait(false);
+            HelloResponse hello = await call.ResponseAsync.ConfigureAwait(false);
+            long ticks = hello.HasDateMicros
+                ? DateTime.UnixEpoch.Ticks + (hello.DateMicros * TimeSpan.TicksPerMicrosecond)
+                : 0;
+            date = new DateSample(ticks, askedAt, MonotonicClock.Nanoseconds);
+            return hello;
         }
         catch (RpcException failure) when (MayBeEtcd && failure.StatusCode == StatusCode.Unimplemented)
         {
@@ -193,6 +205,7 @@ internal sealed class ServerConnection : IDisposable
             return;
         }
 
+        dated?.Invoke(date);
         (Hello, Members) = (hello, hello.Ready ? hello.Members : Members);
         Change(now =>
             !hello.Ready ? ServerHealth.Unready

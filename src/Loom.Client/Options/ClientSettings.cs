@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Text.Json;
+using Loom.Platform;
 using Loom.Platform.Tls;
 using Loom.Store;
 using Microsoft.Extensions.Logging;
@@ -29,6 +30,9 @@ internal sealed class ClientSettings(LoomClientOptions options)
     /// cluster, and etcd. It opens no session, because a script's many commands would end those of applications.
     /// </summary>
     public bool IsForCommand { get; init; }
+
+    /// <summary>The date of the cluster, from the responses to pings (T6).</summary>
+    public AgreedDate Date { get; init; } = new(static () => MonotonicClock.Nanoseconds, AgreedDate.SystemDate);
 
     /// <summary>In place of the options of TLS. Null: their files are read for each server.</summary>
     public ClientHandshakes? Handshakes { get; init; }

@@ -19,4 +19,5 @@ internal static class JobEvents
     public static readonly EventId TimersRefused = new(3110, nameof(TimersRefused));
     public static readonly EventId JobHookFailed = new(3111, nameof(JobHookFailed));
     public static readonly EventId ScheduleNotPutBack = new(3112, nameof(ScheduleNotPutBack));
+    public static readonly EventId SchedulePulledBack = new(3160, nameof(SchedulePulledBack));
 }

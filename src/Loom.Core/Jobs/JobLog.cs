@@ -25,6 +25,22 @@ internal static class JobLog
             error
         );
 
+    public static void SchedulePulledBack(
+        this ILogger log,
+        string schedule,
+        string queue,
+        DateTimeOffset stored,
+        DateTimeOffset next
+    ) =>
+        log.LogWarning(
+            JobEvents.SchedulePulledBack,
+            "The schedule {Schedule} in {Queue} would next fall due at {Stored:u}, because a date was wrong. This worker moves that to {Next:u}.",
+            schedule,
+            queue,
+            stored,
+            next
+        );
+
     public static void ClaimLost(this ILogger log, string job, string queue) =>
         log.LogWarning(
             JobEvents.JobLost,

@@ -1,6 +1,7 @@
 using DotNext.Threading;
 using Loom.Store.Jobs;
 using Loom.Store.Locks;
+using Loom.Store.Model;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Store;
@@ -131,8 +132,9 @@ public sealed class JobWorker : IAsyncDisposable
             AsyncStateTracker.Token seen = Parts.View.JobsChanged.CurrentState;
 
             // Under a limit of the queue, a second claim would lose to this worker's first.
+            bool lacksDate = !StoreTime.IsAgreed(Parts.Store.Time);
             int most =
-                Volatile.Read(ref claiming) > 0 && Parts.View.Summary.IsLimited
+                lacksDate || (Volatile.Read(ref claiming) > 0 && Parts.View.Summary.IsLimited)
                     ? 0
                     : Math.Min(load?.Free ?? 1, mostInEntry);
             DateTimeOffset now = Parts.Store.Time.GetUtcNow();
@@ -151,7 +153,7 @@ public sealed class JobWorker : IAsyncDisposable
             }
 
             choice = most > 0 ? 1 : choice;
-            await idle.UntilAsync(seen, due, token).ConfigureAwait(false);
+            await idle.UntilAsync(seen, lacksDate ? now + QueueUpkeep.DatePause : due, token).ConfigureAwait(false);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
+using Loom.Store.Model;
 
 namespace Loom.Store;
 
@@ -18,6 +19,7 @@ public sealed partial class LoomJobs
     public string Enqueue(TransactionBuilder transaction, ReadOnlyMemory<byte> payload, JobOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(transaction);
+        transaction.LacksDate |= LacksDateFor(options);
         (string id, Transaction enqueue) = NewJob(payload, options);
         transaction.Nested(enqueue);
         return id;
@@ -29,7 +31,10 @@ public sealed partial class LoomJobs
         ReadOnlyMemory<byte> payload,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => SendAsync(NewJob(payload, options), cancellationToken);
+    ) =>
+        LacksDateFor(options)
+            ? SendDatedAsync(() => NewJob(payload, options), cancellationToken)
+            : SendAsync(NewJob(payload, options), cancellationToken);
 
     /// <summary>Enqueues a job by itself, with the default options.</summary>
     [OverloadResolutionPriority(-1)]
@@ -46,6 +51,7 @@ public sealed partial class LoomJobs
     public string Enqueue(TransactionBuilder transaction, JobGraph graph, JobOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(transaction);
+        transaction.LacksDate |= LacksDate;
         (string id, Transaction enqueue) = NewGraph(graph, options);
         transaction.Nested(enqueue);
         return id;
@@ -58,7 +64,10 @@ public sealed partial class LoomJobs
         JobGraph graph,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => SendAsync(NewGraph(graph, options), cancellationToken);
+    ) =>
+        LacksDate
+            ? SendDatedAsync(() => NewGraph(graph, options), cancellationToken)
+            : SendAsync(NewGraph(graph, options), cancellationToken);
 
     /// <summary>Enqueues a graph by itself, with the default options.</summary>
     [OverloadResolutionPriority(-3)]
@@ -76,7 +85,13 @@ public sealed partial class LoomJobs
     )
     {
         ArgumentNullException.ThrowIfNull(jobs);
-        (string Id, Transaction Enqueue)[] all = [.. jobs.Select(job => NewJob(job.Payload, job.Options))];
+        (ReadOnlyMemory<byte> Payload, JobOptions? Options)[] asked = [.. jobs];
+        if (Array.Exists(asked, job => LacksDateFor(job.Options)))
+        {
+            await LearnDateAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        (string Id, Transaction Enqueue)[] all = [.. asked.Select(job => NewJob(job.Payload, job.Options))];
         try
         {
             if (all.Length > 0)
@@ -124,6 +139,21 @@ public sealed partial class LoomJobs
     /// <summary>Not nested: the branch of the whole transaction survives a retry, and its results do not (P2).</summary>
     private async ValueTask<EnqueueResult> SendAsync((string Id, Transaction Enqueue) job, CancellationToken token) =>
         new() { Id = job.Id, WasAdded = (await run(job.Enqueue, token).ConfigureAwait(false)).Succeeded };
+
+    /// <summary>A job without a delay is due at once, whatever the date is.</summary>
+    private bool LacksDateFor(JobOptions? options) => options?.Delay > TimeSpan.Zero && LacksDate;
+
+    /// <summary>A store that has heard its quorum knows the date of the cluster (T6).</summary>
+    private async ValueTask LearnDateAsync(CancellationToken token) =>
+        await Store.ReadBarrierAsync(token).ConfigureAwait(false);
+
+    private async ValueTask<EnqueueResult> SendDatedAsync(Func<(string, Transaction)> build, CancellationToken token)
+    {
+        // Wrong arguments are refused before the wait.
+        _ = build();
+        await LearnDateAsync(token).ConfigureAwait(false);
+        return await SendAsync(build(), token).ConfigureAwait(false);
+    }
 
     /// <summary>The enqueue as a value.</summary>
     internal (string Id, Transaction Enqueue) NewJob(ReadOnlyMemory<byte> payload, JobOptions? options)

@@ -93,6 +93,8 @@ public sealed partial class LoomJobs
                 .ConfigureAwait(false);
             (KeyValue? pair, KeyValue? declared) = (JobReads.PairOf(read.Results[0]), JobReads.PairOf(read.Results[1]));
             JobSchedule? stored = pair is null ? null : Timetable.Read(name, pair.Value);
+
+            // Only after the read does a store that has just opened know the date of the cluster (T6).
             JobSchedule wanted = Timetable.Replace(stored, asked, time.GetUtcNow());
             string[] earlier = declared is null ? [] : Encoding.ASCII.GetString(declared.Value.Span).Split(' ');
             if (once ? earlier.Contains(hash) : wanted == stored)

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Loom.Store.Jobs;
+using Loom.Store.Model;
 
 namespace Loom.Store;
 
@@ -61,6 +62,9 @@ public sealed partial class LoomJobs
     internal JobKeys Keys { get; }
 
     internal JobReads Reads { get; }
+
+    /// <summary>The store has not heard its cluster yet, so its date is only that of this machine.</summary>
+    private bool LacksDate => store is not null && !StoreTime.IsAgreed(time);
 
     private ILoomStore Store => store ?? throw new InvalidOperationException("This call needs a store.");
 

@@ -1,4 +1,5 @@
 using DotNext.Threading;
+using Loom.Store.Model;
 
 namespace Loom.Store.Jobs;
 
@@ -6,6 +7,9 @@ namespace Loom.Store.Jobs;
 internal sealed class QueueUpkeep(WorkerParts worker)
 {
     public static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(10);
+
+    /// <summary>How often a worker looks whether the date of the cluster is known. Until then it does nothing (T6).</summary>
+    public static readonly TimeSpan DatePause = TimeSpan.FromMilliseconds(250);
 
     private readonly Scheduler scheduler = new(worker);
     private readonly JobTimers timers = new(worker);
@@ -48,7 +52,13 @@ internal sealed class QueueUpkeep(WorkerParts worker)
 
     private async Task<DateTimeOffset?> FireDueAsync(CancellationToken stop)
     {
+        bool isAgreed = StoreTime.IsAgreed(worker.Store.Time);
         DateTimeOffset now = worker.Store.Time.GetUtcNow();
+        if (!isAgreed && !worker.View.HasFailed)
+        {
+            return now + DatePause;
+        }
+
         DateTimeOffset? schedule = await scheduler.FireDueAsync(now, stop).ConfigureAwait(false);
         DateTimeOffset? timer = timersFrom;
         try

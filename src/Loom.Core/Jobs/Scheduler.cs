@@ -5,6 +5,7 @@ internal sealed class Scheduler(WorkerParts worker)
 {
     // When to try again for a version of a schedule that was refused. The other schedules go on meanwhile.
     private readonly Dictionary<(string Name, long ModRevision), DateTimeOffset> notBefore = [];
+    private readonly ScheduleRepair repair = new(worker);
 
     /// <summary>Returns when to look again, unless a schedule changes before. One that was fired changes.</summary>
     public async Task<DateTimeOffset?> FireDueAsync(DateTimeOffset now, CancellationToken stop)
@@ -28,6 +29,11 @@ internal sealed class Scheduler(WorkerParts worker)
             }
         }
 
+        foreach ((Transaction write, (JobSchedule, long) one) in repair.WritesFor(all, now))
+        {
+            due.Add(write, one);
+        }
+
         try
         {
             await JobBatches
@@ -44,7 +50,11 @@ internal sealed class Scheduler(WorkerParts worker)
             due.Values.ToList().ForEach(one => Refuse(one, exception, now));
         }
 
-        return all.Select(NextOf).Where(next => next > now).Min(next => (DateTimeOffset?)next);
+        return all.Select(NextOf)
+            .Where(next => next > now)
+            .Select(next => (DateTimeOffset?)next)
+            .Append(repair.DueAt)
+            .Min();
     }
 
     private DateTimeOffset NextOf((JobSchedule Schedule, long Revision) one) =>

@@ -8,6 +8,9 @@ namespace Loom.Store.Jobs;
 /// <summary>When a schedule falls due, and what is written then.</summary>
 internal static class Timetable
 {
+    /// <summary>The dates of two workers differ by less. So none pulls back a time that another has just moved on.</summary>
+    public static readonly TimeSpan Slack = TimeSpan.FromMinutes(1);
+
     /// <summary>Null: no queue wrote these bytes under this name.</summary>
     public static JobSchedule? Read(string? name, ReadOnlyMemory<byte> bytes)
     {
@@ -65,8 +68,21 @@ internal static class Timetable
                     || (stored.Cron, stored.Options.TimeZone) == (wanted.Cron, wanted.Options.TimeZone)
                 )
                     ? stored.Next
-                    : wanted.Next,
+                    : Next(wanted.Cron, wanted.Options.TimeZone, now) ?? wanted.Next,
         };
+
+    /// <summary>
+    /// The schedule with its next time from now on, if the stored one lies too far ahead: the date was wrong when that was
+    /// written. Null: the stored time is right.
+    /// </summary>
+    /// <exception cref="ArgumentException">This machine does not know the time zone.</exception>
+    public static JobSchedule? PulledBack(JobSchedule schedule, DateTimeOffset now) =>
+        schedule.Next > now + Slack && schedule.Next > Next(schedule.Cron, schedule.Options.TimeZone, now + Slack)
+            ? schedule with
+            {
+                Next = Next(schedule.Cron, schedule.Options.TimeZone, now)!.Value,
+            }
+            : null;
 
     /// <summary>Equal for schedules that differ only in how far they have come.</summary>
     public static string HashOf(JobSchedule schedule) =>

@@ -17,7 +17,8 @@ internal sealed class BootTime : TimeProvider
     /// <summary>
     /// The clock to count by where this one was asked for: the system's is replaced, a test's is not.
     /// </summary>
-    public static TimeProvider For(TimeProvider asked) => ReferenceEquals(asked, System) ? Instance : asked;
+    public static TimeProvider For(TimeProvider asked) =>
+        ReferenceEquals(asked, System) || asked is StoreTime ? Instance : asked;
 
     public override long GetTimestamp() => MonotonicClock.Nanoseconds;
 }

@@ -9,7 +9,7 @@ public sealed record StoreInfo
     /// <summary>Grows with each restore from a backup. A revision of another epoch is not of this history.</summary>
     public long Epoch { get; init; }
 
-    /// <summary>The time by which leases end. It runs only while the cluster has a leader with a quorum.</summary>
+    /// <summary>The time by which leases end. It counts 10 s in 11 s, and only while the cluster has a leader with a quorum.</summary>
     public TimeSpan ClusterTime { get; init; }
 
     /// <summary>The name of this member. Null: the store is an observer or a client.</summary>

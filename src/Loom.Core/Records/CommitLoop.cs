@@ -125,6 +125,13 @@ internal readonly record struct CommitLoop(
             throw TransactionErrors.WritesDirectly();
         }
 
+        // After a barrier the store knows the date of the cluster (T6).
+        if (builder.LacksDate && !attempts.IsFresh)
+        {
+            await attempts.RefreshAsync().ConfigureAwait(false);
+            return null;
+        }
+
         if (!reads.IsCompacted)
         {
             return new Commit(builder.Build(), reads.Set);

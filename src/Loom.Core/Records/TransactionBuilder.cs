@@ -19,6 +19,9 @@ public sealed partial class TransactionBuilder
 
     internal TransactionReads Reads { get; }
 
+    /// <summary>A job was given a time before the store knew the date of the cluster. The function then runs once more.</summary>
+    internal bool LacksDate { get; set; }
+
     internal Reader Reader => new(Reads.Store, Reads);
 
     /// <summary>Adds a condition; all must hold. The store checks it against the state before the transaction.</summary>

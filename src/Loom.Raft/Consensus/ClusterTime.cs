@@ -1,15 +1,19 @@
+using Loom.Raft.Model;
+
 namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// T5: cluster time is the stamp of the last entry plus the time that this leader can prove to have led, and what has
-/// passed since the last proof, at most E. It never runs faster than the clock and never reads a wall clock, so a lease
-/// may outlive its time to live by fail-overs and pauses, but never ends early.
+/// passed since the last proof, at most E. The clock may be fast by the margin, so 11 s of it count as 10 s.
+/// No wall clock is read. So a lease outlives its time to live, by that margin and by fail-overs, but never ends early.
 /// What has passed since the last proof counts, or an entry would be stamped with the time of the last round: a lease
 /// that it grants would be due that much too early.
 /// Such an entry proves by its own commit that its leader led until then.
 /// </summary>
 internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
 {
+    private const int FastestPercent = 100 + ClockRate.MarginPercent;
+
     private long baseStamp;
     private long elapsed;
     private long confirmedAt;
@@ -19,6 +23,18 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
 
     /// <summary>Stamp of the last entry in the log.</summary>
     public long Last { get; private set; } = lastStamp;
+
+    /// <summary>This clock was measured to run so many times as fast as those of most members. At least 1.</summary>
+    public double Ratio { get; set; } = 1;
+
+    /// <summary>The time that has surely passed while a clock within the margin counted so much.</summary>
+    public static long AtLeast(long counted) =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("T5-no-margin")
+            ? counted
+            :
+#endif
+            (counted / FastestPercent * 100) + (counted % FastestPercent * 100 / FastestPercent);
 
     /// <summary>
     /// The last entry of the log is now one with this stamp (also after a cut: then the stamp may go back).
@@ -45,12 +61,12 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("T5-uncapped"))
         {
-            elapsed += since;
+            elapsed += AtLeast(since);
             confirmedAt = now;
             return;
         }
 #endif
-        elapsed += Math.Clamp(since, 0, capNanoseconds);
+        elapsed += Counted(since);
         confirmedAt = now;
     }
 
@@ -65,7 +81,7 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
 
         if (Diagnostics.Mutations.On("T5-unconfirmed-time"))
         {
-            return Math.Max(Last, baseStamp + (now - ledSince));
+            return Math.Max(Last, baseStamp + AtLeast(now - ledSince));
         }
 
         if (Diagnostics.Mutations.On("T5-stamp-of-last-round"))
@@ -73,6 +89,8 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
             return Math.Max(Last, baseStamp + elapsed);
         }
 #endif
-        return Math.Max(Last, baseStamp + elapsed + Math.Clamp(now - confirmedAt, 0, capNanoseconds));
+        return Math.Max(Last, baseStamp + elapsed + Counted(now - confirmedAt));
     }
+
+    private long Counted(long since) => AtLeast((long)(Math.Clamp(since, 0, capNanoseconds) / Ratio));
 }

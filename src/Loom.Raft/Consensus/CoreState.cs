@@ -49,6 +49,9 @@ internal sealed class CoreState(
     /// <summary><see cref="RaftCore.Hears"/>.</summary>
     public ulong Hears { get; set; }
 
+    /// <summary><see cref="RaftCore.DoubtedClocks"/>.</summary>
+    public IReadOnlyList<MemberId> DoubtedClocks { get; set; } = [];
+
     /// <summary>
     /// When this replica last heard a leader; on a leader: since when a CommitQuorum has been heard. NoQuorum begins 3E
     /// after it (N5).

@@ -64,6 +64,8 @@ internal sealed class RaftCore
         roles.AwaitFirstLeader();
     }
 
+    public MemberId Self => state.Self;
+
     public RaftRole Role => state.Role;
 
     public long Term => state.Term;
@@ -121,6 +123,23 @@ internal sealed class RaftCore
     {
         get => state.Hears;
         set => state.Hears = value;
+    }
+
+    /// <summary>
+    /// The members whose clocks are not known to run like this one. As a leader, this member grants them no read lease,
+    /// and does not count their promises (G8).
+    /// </summary>
+    public IReadOnlyList<MemberId> DoubtedClocks
+    {
+        get => state.DoubtedClocks;
+        set => state.DoubtedClocks = value;
+    }
+
+    /// <inheritdoc cref="Consensus.ClusterTime.Ratio"/>
+    public double ClockRatio
+    {
+        get => state.ClusterTime.Ratio;
+        set => state.ClusterTime.Ratio = value;
     }
 
     /// <summary>

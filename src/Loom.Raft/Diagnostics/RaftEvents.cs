@@ -64,6 +64,10 @@ internal static class RaftEvents
     public static readonly EventId SourceLost = new(2057, nameof(SourceLost));
     public static readonly EventId ObserverFailed = new(2058, nameof(ObserverFailed));
     public static readonly EventId ObserverCapture = new(2060, nameof(ObserverCapture));
+    public static readonly EventId ClockDiffers = new(2061, nameof(ClockDiffers));
+    public static readonly EventId ClockAgrees = new(2062, nameof(ClockAgrees));
+    public static readonly EventId ClockPaused = new(2063, nameof(ClockPaused));
+    public static readonly EventId NoAgreedDate = new(2066, nameof(NoAgreedDate));
     public static readonly EventId VoteGiven = new(2070, nameof(VoteGiven));
     public static readonly EventId VoteKept = new(2071, nameof(VoteKept));
     public static readonly EventId LogDamaged = new(2072, nameof(LogDamaged));

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Loom.Platform;
 
 namespace Loom.Raft.Diagnostics;
 
@@ -32,6 +33,24 @@ internal sealed class RaftMetrics : IDisposable
     public void Flushed(long nanoseconds) => flush.Record(nanoseconds / 1e9);
 
     public void Applied(long nanoseconds) => apply.Record(nanoseconds / 1e9);
+
+    public void Observe(AgreedDate date)
+    {
+        meter.Gauge(
+            "loom.raft.has_date",
+            () => date.Offset is null ? 0 : 1,
+            "1: the date of the cluster is known here."
+        );
+        meter.Gauges(
+            "loom.raft.date.ahead",
+            () =>
+                date.OwnAhead is { } ahead
+                    ? [new Measurement<double>(ahead.TotalSeconds)]
+                    : Array.Empty<Measurement<double>>(),
+            "How far the date of this machine is ahead of the cluster's. Negative: it is behind.",
+            "s"
+        );
+    }
 
     /// <summary>Adds what is read from the status.</summary>
     public void Observe(Func<RaftNodeStatus> status, Func<long> leaderChanges, Func<int> pending)
@@ -78,6 +97,11 @@ internal sealed class RaftMetrics : IDisposable
             "loom.raft.peer.connected",
             () => status().Peers.Select(peer => new Measurement<int>(peer.Connected ? 1 : 0, PeerTag(peer.Id))),
             "1: there are connections to the member."
+        );
+        meter.Gauges(
+            "loom.raft.peer.clock_differs",
+            () => status().Peers.Select(peer => new Measurement<int>(peer.Clock.Differs ? 1 : 0, PeerTag(peer.Id))),
+            "1: the rate of the member's clock differs by more than 10 % from the one here. A leader grants it no read lease."
         );
         meter.Gauges(
             "loom.raft.peer.rtt",

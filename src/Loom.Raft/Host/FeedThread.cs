@@ -32,6 +32,9 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
     /// <summary>How many observers the member feeds.</summary>
     public int Observers => observers;
 
+    /// <inheritdoc cref="FeedSource.Clocks"/>
+    public IReadOnlyList<Model.ObserverClock> Clocks => source.Clocks;
+
     /// <summary>The newest feature level that all of them speak. One that has just left may be between two sources.</summary>
     public int Level => context.Now() < Volatile.Read(ref levelUntil) ? level : int.MaxValue;
 

@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
@@ -18,12 +19,15 @@ internal sealed class HostContext
     {
         Settings = settings;
         Now = settings.Now;
+        Date = new AgreedDate(settings.Now, settings.Date);
+        Dates = new MemberDates(Date, settings.Seed | 1, settings.Channels.SilenceLimit);
         PeerLog = new BoundedLog(settings.Log, settings.Now, burst: 50, pause: 2_000_000_000);
         Inbox = new Inbox(Wake);
         Turn = new LoopTurn(Wake, Inbox);
         Writes = new CallQueue(Wake, Inbox);
         Reads = new CallQueue(Wake, Inbox);
         Metrics = new RaftMetrics(settings.Options.Name, settings.Options.DataDirectory);
+        Metrics.Observe(Date);
     }
 
     public HostSettings Settings { get; }
@@ -31,6 +35,11 @@ internal sealed class HostContext
     public RaftNodeOptions Options => Settings.Options;
 
     public Func<long> Now { get; }
+
+    public AgreedDate Date { get; }
+
+    /// <summary>Finds the agreed date on a member. An observer has it from its source.</summary>
+    public MemberDates Dates { get; }
 
     public ILogger Log => Settings.Log;
 

@@ -24,6 +24,9 @@ internal sealed record HostSettings
 
     public Func<long> Now { get; init; } = static () => MonotonicClock.Nanoseconds;
 
+    /// <summary>The date of this machine, in ticks of UTC.</summary>
+    public Func<long> Date { get; init; } = AgreedDate.SystemDate;
+
     /// <summary>Of https peer URLs; null: this member has no certificate for members.</summary>
     public TlsFiles? Tls { get; init; }
 

@@ -130,7 +130,7 @@ internal sealed class MemberPeers
             ProtocolVersion = Formation.VersionWith(id),
             ClientUrls = Formation.ClientUrlsOf(id),
             Problem = Transport.ProblemOf(id),
-            ClockRate = Transport.ClockRateOf(id),
+            Clock = Transport.ClockOf(id),
         };
     }
 
@@ -237,7 +237,15 @@ internal sealed class MemberPeers
             Listened,
             options.TestPeerDelays,
             settings.Seed,
-            new TransportContext(settings.Channels, Formation, events, settings.Now, context.PeerLog, settings.Tls)
+            new TransportContext(
+                settings.Channels,
+                Formation,
+                events,
+                settings.Now,
+                context.Dates,
+                context.PeerLog,
+                settings.Tls
+            )
         );
     }
 }

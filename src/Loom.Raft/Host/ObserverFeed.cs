@@ -23,6 +23,9 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
         Thread = new FeedThread(
             context,
             new FeedSource(this, Tail, context.Options, context.Settings.Channels, context.Now, context.PeerLog)
+            {
+                Dates = context.Dates,
+            }
         );
     }
 

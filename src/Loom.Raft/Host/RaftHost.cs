@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft.Model;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
@@ -14,6 +15,8 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     public WaitingCalls Calls { get; } = new();
 
     public long Now => Context.Now();
+
+    public AgreedDate Date => Context.Date;
 
     /// <summary>What keeps this replica from its cluster, or null.</summary>
     public abstract string? Problem { get; }

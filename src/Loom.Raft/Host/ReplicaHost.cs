@@ -134,6 +134,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             LacksSource = lacksSource,
             Problem = status.Problem ?? (lacksSource ? NoSource : null),
             ObserverLevel = Feed.Thread.Level is < int.MaxValue and int level ? level : 0,
+            ObserverClocks = Feed.Thread.Clocks,
         };
     }
 

@@ -23,6 +23,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
     private readonly MembershipTasks maintenance = new(context, running, new AutopilotTask(context.Options), rpc);
     private readonly SlowHolderLog slowHolders = new(running.Replica.Core, context.Log);
     private readonly EntryFetcher fetcher = new(context, running);
+    private readonly ClockWatch clocks = new(context, running.Replica.Core, running.Peers);
     private List<ReplicaEvent> spare = [];
     private long statusAt;
     private long dueSince;
@@ -136,6 +137,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
                 risk
             );
         }
+        clocks.Tick(at);
         // Before any caller has its result: a caller that reads the status finds its own write in it.
         Publish(effects, at);
         running.History.Tick(at);

@@ -20,6 +20,7 @@ internal sealed class SourceFollower
     private readonly StatusBoard board;
     private readonly Action<ulong> found;
     private readonly FeedReceiver receiver;
+    private readonly SourceClock clock;
     private readonly Thread thread;
     private readonly LogThrottle problemLine = new();
     private int failedInstalls;
@@ -48,6 +49,7 @@ internal sealed class SourceFollower
             context.Now
         );
         receiver = new FeedReceiver(machine, Post);
+        clock = new SourceClock(context.Date, context.Now, context.Log);
         thread = context.NewThread("loom observe", Run);
     }
 
@@ -126,12 +128,12 @@ internal sealed class SourceFollower
         string name = Dialler.Members?.Find(connection.Source)?.Label ?? $"{connection.Source}";
         found(Dialler.ClusterId);
         (current, problem) = (connection, null);
-        context.NewThread("loom observe send", connection.SendAll).Start();
+        context.NewThread("loom observe send", () => connection.SendAll(clock)).Start();
         context.Log.LogInformation(RaftEvents.SourceFound, "The member {Source} feeds this observer", name);
         try
         {
             Post(new SourceChanged(connection.Source));
-            receiver.ReceiveAll(connection, Dialler.ClusterId);
+            receiver.ReceiveAll(connection, Dialler.ClusterId, clock);
             return "";
         }
         catch (Exception e)

@@ -29,6 +29,6 @@ public sealed record PeerStatus(MemberId Id, bool Connected, long Match, double 
     /// </summary>
     internal bool IsHeard => Connected && Suspicion < 8;
 
-    /// <summary>Of its clock, compared with this member's. Null: not measured yet.</summary>
-    internal Model.ClockRate? ClockRate { get; init; }
+    /// <summary>Its monotonic clock, compared with this member's.</summary>
+    internal Model.ClockReading Clock { get; init; }
 }

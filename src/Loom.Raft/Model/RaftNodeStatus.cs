@@ -38,6 +38,9 @@ public sealed record RaftNodeStatus
     /// <summary>The newest feature level that all of these observers speak; 0: there is none.</summary>
     internal int ObserverLevel { get; init; }
 
+    /// <summary>What those observers say of their clocks.</summary>
+    internal IReadOnlyList<Model.ObserverClock> ObserverClocks { get; init; } = [];
+
     /// <summary>Last index in the log here.</summary>
     public long LastIndex { get; init; }
 

@@ -15,7 +15,7 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     // No entry is sent: the observer waits for its snapshot, or is not fed yet.
     private const long NoCursor = long.MaxValue;
 
-    private readonly FeedRequests requests = new(source, observer.From);
+    private readonly FeedRequests requests = new(source, observer.From, observer.Name);
     private long cursor = NoCursor;
     private long heardAt = source.Now();
     private FeedSnapshot? snapshot;
@@ -32,6 +32,9 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     }
 
     public PeerHello Observer => observer;
+
+    /// <inheritdoc cref="FeedRequests.Clock"/>
+    public Model.ObserverClock? Clock => requests.Clock;
 
     public PolledConnection Connection => connection;
 

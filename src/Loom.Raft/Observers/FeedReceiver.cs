@@ -35,14 +35,21 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
 
     /// <summary>Ends only with an exception.</summary>
     /// <exception cref="InstallationException">The snapshot is damaged, or has no space here.</exception>
-    public void ReceiveAll(SourceConnection connection, ulong clusterId)
+    public void ReceiveAll(SourceConnection connection, ulong clusterId, SourceClock clock)
     {
         try
         {
             while (true)
             {
                 (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive();
-                Take(kind, body, connection.Source, clusterId);
+                if (kind == FrameKind.Pong)
+                {
+                    clock.Take(Pong.Decode(body.Span));
+                }
+                else
+                {
+                    Take(kind, body, connection.Source, clusterId);
+                }
             }
         }
         finally

@@ -1,4 +1,5 @@
 using Loom.Raft.Consensus;
+using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Transport;
@@ -6,7 +7,7 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Observers;
 
 /// <summary>The writes and reads of one observer that its source works on, and their responses (O3, O4).</summary>
-internal sealed class FeedRequests(FeedSource source, MemberId observer)
+internal sealed class FeedRequests(FeedSource source, MemberId observer, string name)
 {
     private const int MostReads = 64;
     private const int MostReceipts = 8192;
@@ -14,6 +15,7 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer)
     private readonly List<ProposalResponse> receipts = [];
     private readonly List<ReadResponse> responses = [];
     private int reads;
+    private long? echo;
 
     /// <summary>One message of an observer at a time waits in the member's inbox. The next one stays in the socket.</summary>
     public bool IsRelaying { get; private set; }
@@ -21,7 +23,10 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer)
     /// <summary>A caller of the observer waits for this entry, so it is sent without a pause.</summary>
     public long Awaited { get; private set; }
 
-    public bool HasResponses => receipts.Count + responses.Count > 0;
+    /// <summary>What the observer's last ping said. Null: none has come.</summary>
+    public ObserverClock? Clock { get; private set; }
+
+    public bool HasResponses => receipts.Count + responses.Count > 0 || echo is not null;
 
     /// <exception cref="WireException">No observer sends this.</exception>
     public void Take(FrameKind kind, ReadOnlySpan<byte> body)
@@ -35,6 +40,9 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer)
                 ReadRound round = FeedCodec.DecodeRound(body);
                 source.Member.ReadIndex(round.MayUseLease, index => Respond(new ReadResponse(round.Context, index)));
                 break;
+            case FrameKind.Ping when !body.IsEmpty:
+                (echo, Clock) = SourceClock.DecodePing(body, name, source.Now());
+                break;
             case FrameKind.Ping:
                 break;
             default:
@@ -44,6 +52,13 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer)
 
     public void SendResponses(PolledConnection connection)
     {
+        // It goes first, so an observer knows the date when its first read has passed.
+        if (echo is { } stamp && source.Dates is { } dates)
+        {
+            connection.Send(FrameKind.Pong, source.Encode(dates.Respond(stamp, source.Now()), Pong.Encode));
+        }
+
+        echo = null;
         if (receipts.Count > 0)
         {
             ForwardMessage message = new ForwardReceipts(MemberId.None, observer, [.. receipts]);

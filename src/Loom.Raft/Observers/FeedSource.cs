@@ -1,4 +1,5 @@
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Model;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
@@ -28,6 +29,7 @@ internal sealed class FeedSource
     private long nextRound = long.MinValue;
     private long checkAt = long.MinValue;
     private long? checkingSince;
+    private volatile ObserverClock[] clocks = [];
 
     public FeedSource(
         IFeedMember member,
@@ -52,6 +54,12 @@ internal sealed class FeedSource
     public ChannelSettings Channels { get; }
 
     public Func<long> Now { get; }
+
+    /// <summary>Responds to pings. Null in the simulator, which has no dates.</summary>
+    public MemberDates? Dates { get; init; }
+
+    /// <summary>What the observers said of their clocks, as of the last heartbeat. Any thread may look.</summary>
+    public IReadOnlyList<ObserverClock> Clocks => clocks;
 
     public SharedCaptures Captures { get; }
 
@@ -161,6 +169,7 @@ internal sealed class FeedSource
     {
         tickAt = now + (FeedCodec.HeartbeatInterval.Ticks * 100);
         ForEach(now, static (link, now) => link.Tick(now));
+        clocks = [.. links.Select(link => link.Clock).OfType<ObserverClock>()];
         Captures.Sweep();
         CheckCurrent(now);
 
@@ -223,6 +232,8 @@ internal sealed class FeedSource
     {
         if (links.Remove(link))
         {
+            // Without a link there is no next heartbeat.
+            clocks = links.Count == 0 ? [] : clocks;
             link.Dispose();
             log.LogDebug(
                 RaftEvents.ObserverLeft,

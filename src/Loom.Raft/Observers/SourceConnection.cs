@@ -9,7 +9,7 @@ namespace Loom.Raft.Observers;
 /// <summary>An observer's connection to its source. One thread receives, and one sends.</summary>
 internal sealed class SourceConnection(BulkConnection connection, ChannelSettings channels) : IDisposable
 {
-    private const int PingMilliseconds = 1000;
+    private const long PingInterval = 1_000_000_000;
 
     // The session's window and the one round of reads keep it far below this.
     private const int MostWaiting = 4096;
@@ -57,14 +57,23 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
     }
 
     /// <summary>The sending thread. It ends with the connection.</summary>
-    public void SendAll()
+    public void SendAll(SourceClock clock)
     {
         try
         {
-            while (true)
+            for (long pingAt = clock.Now; ; )
             {
-                _ = Waiting.TryTake(out object? next, PingMilliseconds);
-                connection.Send(Encode(connection.Begin(), next));
+                long left = pingAt - clock.Now;
+                if (left <= 0)
+                {
+                    pingAt = clock.Now + PingInterval;
+                    clock.EncodePing(connection.Begin());
+                    connection.Send(FrameKind.Ping);
+                }
+                else if (Waiting.TryTake(out object? next, (int)(left / 1_000_000) + 1))
+                {
+                    connection.Send(Encode(connection.Begin(), next));
+                }
             }
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)

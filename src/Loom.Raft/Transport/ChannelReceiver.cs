@@ -84,7 +84,11 @@ internal sealed class ChannelReceiver(
             case FrameKind.ChunkNext:
                 ContinueAssembly(body);
                 break;
-            case FrameKind.Ping or FrameKind.Pong:
+            case FrameKind.Pong:
+                Pong pong = Pong.Decode(body);
+                peer.Arrived(new Delivery(kind, channel, pong, pong.Echo, Frame.HeaderSize));
+                break;
+            case FrameKind.Ping:
                 if (body.Length != 8)
                 {
                     throw new WireException("a ping of the wrong length");

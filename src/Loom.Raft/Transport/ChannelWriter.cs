@@ -87,11 +87,11 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
             Send(wire);
             if (pong != 0)
             {
-                WriteStamp(FrameKind.Pong, pong);
+                WriteProbe(FrameKind.Pong, context.Dates.Respond(pong, context.Now()), Pong.Encode);
             }
             if (ping != 0)
             {
-                WriteStamp(FrameKind.Ping, ping);
+                WriteProbe(FrameKind.Ping, ping, static (writer, stamp) => writer.Int64(stamp));
             }
             // A chunked message leaves nothing in the output, but what waits behind it was announced by a signal that
             // is already spent.
@@ -160,11 +160,11 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
         }
     }
 
-    private void WriteStamp(FrameKind frameKind, long stamp)
+    private void WriteProbe<T>(FrameKind frameKind, T body, Action<WireWriter, T> encode)
     {
         int start = output.Length;
         output.Reserve(Frame.HeaderSize);
-        output.Int64(stamp);
+        encode(output, body);
         Frame.Seal(output.Patch(start), frameKind);
     }
 

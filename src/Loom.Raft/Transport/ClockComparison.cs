@@ -3,69 +3,108 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Compares the rate of a peer's clock with ours, for the doctor. Read leases assume that the rates are close (G2). Each
-/// ping carries the sender's clock, so no message is added. Takes time as an argument, and is not thread-safe.
+/// Compares another process's monotonic clock with the one here, by its pongs (G8). The comparison outlives a
+/// connection, so it sees a pause that has broken one. Takes time as an argument, and is not thread-safe.
 /// </summary>
 /// <remarks>
-/// One ping may be held up for any time. So only the fastest one of each window counts, which took less than a round
-/// trip. The oldest and the newest window are up to 35 s apart. There a round trip of 80 ms is an error of 0.23 %.
+/// Any two pongs bound the rate from both sides, however long they were held up. The pair with the narrowest bounds
+/// counts. With the default timeouts the kept pongs span 32 s. There a round trip of 80 ms is an error of 0.25 %.
 /// </remarks>
 internal sealed class ClockComparison
 {
-    private const long Window = 5_000_000_000;
-    private const int Windows = 8;
+    private const int Kept = 64;
 
-    private readonly Queue<Sample> closed = new();
-    private Sample? fastest;
-    private long windowEnds;
+    /// <summary>A clock counts as wrong for so long after it was last found wrong, ns.</summary>
+    private const long Distrust = 30_000_000_000;
 
-    /// <summary>Null until two windows have ended.</summary>
-    public ClockRate? Rate { get; private set; }
+    private const long ShortestPause = 1_000_000_000;
 
-    /// <param name="sent">By the peer's clock, ns.</param>
-    /// <param name="now">By ours, ns.</param>
-    /// <param name="roundTrip">Smoothed, ns; NaN: not measured yet.</param>
-    public void Add(long sent, long now, double roundTrip)
+    /// <summary>A rate that has moved by more is measured anew. Older pongs would hide the change.</summary>
+    private const double Steady = 0.01;
+
+    private readonly List<Sample> samples = [];
+    private ulong process;
+    private long differsUntil = long.MinValue;
+
+    public ClockReading Reading { get; private set; }
+
+    /// <param name="pong">Its echo is not later than now.</param>
+    /// <param name="now">By the clock here, ns.</param>
+    public void Add(Pong pong, long now)
     {
-        if (double.IsNaN(roundTrip))
+        if (pong.Process != process)
         {
-            return;
+            samples.Clear();
+            (process, differsUntil, Reading) = (pong.Process, long.MinValue, default);
         }
 
-        // A window begins with a ping. So the pings that a pause of this process has queued never fill one alone.
-        windowEnds = fastest is null ? now + Window : windowEnds;
-        Sample best = fastest is { } known && known.Lag <= now - sent ? known : new Sample(now, now - sent, roundTrip);
-        fastest = now < windowEnds ? best : null;
-        if (fastest is null)
+        Sample newest = new(pong.Echo, pong.Clock, now);
+        ClockPause? pause = Reading.Pause;
+        if (Unexplained(newest, ClockRate.Margin) is (>= ShortestPause, long lost))
         {
-            Close(best with { RoundTrip = Math.Max(best.RoundTrip, roundTrip) });
+            pause = new ClockPause(lost, now);
+            samples.Clear();
         }
+        else if (Unexplained(newest, Steady).Excess > 0)
+        {
+            samples.RemoveRange(0, samples.Count - 1);
+        }
+        else if (samples.Count == Kept)
+        {
+            samples.RemoveAt(0);
+        }
+
+        samples.Add(newest);
+        ClockRate? rate = Narrowest();
+        differsUntil = rate is { IsSurelyOutsideMargin: true } ? now + Distrust : differsUntil;
+        Reading = new ClockReading(rate, now < differsUntil, pause);
     }
 
-    /// <summary>The next ping may come from another machine, or from one that has booted since.</summary>
-    public void Forget()
+    /// <summary>By how much the rate so far, with this slack, fails to explain a pong. And what the other clock has lost then.</summary>
+    private (double Excess, long Lost) Unexplained(Sample newest, double slack)
     {
-        closed.Clear();
-        (fastest, Rate) = (null, null);
-    }
-
-    private void Close(Sample newest)
-    {
-        if (closed.TryPeek(out Sample oldest) && newest.At - oldest.At is > 0 and long span)
+        (double Excess, long Lost) worst = default;
+        if (Reading.Rate is not { } rate)
         {
-            Rate = new ClockRate(
-                (double)(oldest.Lag - newest.Lag) / span,
-                Math.Max(oldest.RoundTrip, newest.RoundTrip) / span
-            );
+            return worst;
         }
 
-        closed.Enqueue(newest);
-        if (closed.Count == Windows)
+        foreach (Sample older in samples)
         {
-            _ = closed.Dequeue();
+            (long theirs, long least, long most) = newest.Since(older);
+            double behind = (least * (1 + rate.Faster - rate.Error - slack)) - theirs;
+            double ahead = theirs - (most * (1 + rate.Faster + rate.Error + slack));
+            worst = least > 0 && behind > worst.Excess ? (behind, least - theirs) : worst;
+            worst = ahead > worst.Excess ? (ahead, most - theirs) : worst;
         }
+
+        return worst;
     }
 
-    /// <summary>Its lag is the offset of the two clocks, plus the time that the ping took.</summary>
-    private readonly record struct Sample(long At, long Lag, double RoundTrip);
+    private ClockRate? Narrowest()
+    {
+        ClockRate? best = null;
+        for (int newer = 1; newer < samples.Count; newer++)
+        {
+            for (int older = 0; older < newer; older++)
+            {
+                (long theirs, long least, long most) = samples[newer].Since(samples[older]);
+                (double slowest, double fastest) = ((double)theirs / most, (double)theirs / least);
+                if (least > 0 && (best is not { } known || (fastest - slowest) / 2 <= known.Error))
+                {
+                    best = new ClockRate(((slowest + fastest) / 2) - 1, (fastest - slowest) / 2);
+                }
+            }
+        }
+
+        return best;
+    }
+
+    /// <summary>The other clock showed its time between two times of the clock here.</summary>
+    private readonly record struct Sample(long AskedAt, long Theirs, long ReceivedAt)
+    {
+        /// <summary>What has passed on the other clock, and at least and at most on the one here.</summary>
+        public (long Theirs, long Least, long Most) Since(Sample older) =>
+            (Theirs - older.Theirs, AskedAt - older.ReceivedAt, ReceivedAt - older.AskedAt);
+    }
 }

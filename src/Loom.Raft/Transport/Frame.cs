@@ -38,7 +38,7 @@ internal enum FrameKind : byte
     /// <summary>Sender's clock (i64); the receiver returns it as a Pong on its own connection.</summary>
     Ping = 5,
 
-    /// <summary>The echo of a Ping: its age is the round-trip time.</summary>
+    /// <summary>The echo of a Ping, with the sender's clocks (<see cref="Transport.Pong"/>). Its age is the round-trip time.</summary>
     Pong = 6,
 
     Hello = 7,

@@ -107,10 +107,6 @@ internal sealed class Peer : IDisposable
                 PeerDial.HangUp(socket);
             }
         }
-        if (channel == ChannelKind.Control)
-        {
-            Health.Reconnected();
-        }
         Channel(channel).DialNow();
         Publish(channel);
     }
@@ -307,14 +303,20 @@ internal sealed class Peer : IDisposable
             case FrameKind.Ping:
                 if (delivery.Channel == ChannelKind.Control)
                 {
-                    Health.PingArrived(delivery.Stamp, context.Now());
+                    Health.PingArrived(context.Now());
                 }
                 Channel(delivery.Channel).Pong(delivery.Stamp);
                 break;
             case FrameKind.Pong:
-                if (delivery.Channel == ChannelKind.Control)
+                // The ping may be of a former process here, from before a boot.
+                if (delivery.Channel == ChannelKind.Control && context.Now() is var now && delivery.Stamp <= now)
                 {
-                    Health.PongArrived(delivery.Stamp, context.Now());
+                    Health.PongArrived((Pong)delivery.Message!, now);
+                    context.Dates.Note(
+                        Target.Name.Length > 0 ? Target.Name : Target.Id.ToString(),
+                        (Pong)delivery.Message!,
+                        now
+                    );
                 }
                 break;
             default:

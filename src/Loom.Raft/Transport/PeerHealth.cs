@@ -4,7 +4,7 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Round-trip time and suspicion of one peer, for status (and later the autopilot); no vote depends on it. Fed by
+/// Round-trip time, clock and suspicion of one peer; no vote depends on it. Fed by
 /// pings, which come at a fixed rate whatever else travels: the accrual detector estimates their spacing. Takes time as
 /// an argument.
 /// </summary>
@@ -37,34 +37,21 @@ internal sealed class PeerHealth
         }
     }
 
-    /// <summary>Null: not measured yet.</summary>
-    public ClockRate? ClockRate
+    public ClockReading Clock
     {
         get
         {
             lock (gate)
             {
-                return clocks.Rate;
+                return clocks.Reading;
             }
         }
     }
 
-    /// <summary>A new connection brings the pings, perhaps from another clock.</summary>
-    public void Reconnected()
+    public void PingArrived(long now)
     {
         lock (gate)
         {
-            clocks.Forget();
-        }
-    }
-
-    /// <param name="sentAt">By the peer's clock.</param>
-    /// <param name="now">By ours.</param>
-    public void PingArrived(long sentAt, long now)
-    {
-        lock (gate)
-        {
-            clocks.Add(sentAt, now, rtt * 1e6);
             heard = true;
             Timestamp stamp = StampOf(now);
             // A detector over its threshold ignores every further beat: it has to forget first, or the peer stays
@@ -77,15 +64,14 @@ internal sealed class PeerHealth
         }
     }
 
-    public void PongArrived(long sentAt, long now)
+    /// <param name="pong">Its echo is not later than now.</param>
+    /// <param name="now">By the clock here.</param>
+    public void PongArrived(Pong pong, long now)
     {
-        double sample = (now - sentAt) / 1e6;
-        if (sample < 0)
-        {
-            return;
-        }
+        double sample = (now - pong.Echo) / 1e6;
         lock (gate)
         {
+            clocks.Add(pong, now);
             rtt = double.IsNaN(rtt) ? sample : rtt + (sample - rtt) / 4;
         }
     }

@@ -130,8 +130,7 @@ internal sealed class PeerTransport : IDisposable
     /// <summary>Why a peer is not connected, as last seen; empty: it is, or nothing is known yet.</summary>
     public string ProblemOf(MemberId id) => Find(id)?.Channel(ChannelKind.Control).Problem ?? "";
 
-    /// <inheritdoc cref="PeerHealth.ClockRate"/>
-    public Model.ClockRate? ClockRateOf(MemberId id) => Find(id)?.Health.ClockRate;
+    public Model.ClockReading ClockOf(MemberId id) => Find(id)?.Health.Clock ?? default;
 
     /// <summary>Connected, round trip in ms (NaN: unknown), suspicion.</summary>
     public (bool Connected, double Rtt, double Suspicion) StatusOf(MemberId id) =>

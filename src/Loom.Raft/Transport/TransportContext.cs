@@ -11,6 +11,7 @@ internal sealed record TransportContext(
     IPeerGate Gate,
     IPeerEvents Events,
     Func<long> Now,
+    MemberDates Dates,
     ILogger Log,
     TlsFiles? Tls = null
 )

@@ -38,6 +38,9 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
     /// <summary>Null unless the last write failed.</summary>
     public AuditLoss? Loss => loss;
 
+    /// <summary>From now on records have the date of the cluster, so a search by time finds them on each member (T6).</summary>
+    public void DateBy(TimeProvider time) => frames.Time = time;
+
     public void Open(ulong cluster)
     {
         files.Open(cluster);

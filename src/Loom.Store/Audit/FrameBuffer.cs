@@ -13,6 +13,8 @@ internal sealed class FrameBuffer
 
     private byte[] bytes = new byte[4096];
 
+    public TimeProvider Time { get; set; } = TimeProvider.System;
+
     public int Length { get; private set; }
 
     public ReadOnlySpan<byte> Span => bytes.AsSpan(0, Length);
@@ -89,7 +91,7 @@ internal sealed class FrameBuffer
         header[8] = AuditFrame.Format;
         Write(header[12..], previous);
         Write(header[24..], at);
-        BinaryPrimitives.WriteInt64LittleEndian(header[36..], TimeProvider.System.GetUtcNow().UtcTicks);
+        BinaryPrimitives.WriteInt64LittleEndian(header[36..], Time.GetUtcNow().UtcTicks);
         return begin;
     }
 

@@ -41,12 +41,13 @@ internal sealed class LinkProbe(IRaftNode node)
         {
             link.Problem = known.Problem.Length > 0 ? known.Problem : null;
             link.ProtocolVersion = known.ProtocolVersion;
-            if (link.IsConnected && known.ClockRate is { } rate)
+            if (link.IsConnected && known.Clock.Rate is { } rate)
             {
                 link.ClockFasterPercent = Math.Round(100 * rate.Faster, 3);
                 link.ClockFasterErrorPercent = Math.Round(100 * rate.Error, 3);
             }
 
+            link.ClockPause = PauseReport.Of(known.Clock.Pause);
             link.RoundTripMilliseconds ??=
                 link.IsConnected && double.IsFinite(known.RttMilliseconds)
                     ? Math.Round(known.RttMilliseconds, 3)

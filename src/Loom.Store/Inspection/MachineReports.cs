@@ -76,6 +76,9 @@ internal sealed record LinkReport
     /// <summary>What the round trip may explain of that.</summary>
     public double ClockFasterErrorPercent { get; set; }
 
+    /// <summary>The last time that the other member's clock stood still. Null: it has not.</summary>
+    public PauseReport? ClockPause { get; set; }
+
     /// <summary>Entries that the other member had applied, and that this one still lacked after a wait.</summary>
     public long EntriesBehind { get; set; }
 

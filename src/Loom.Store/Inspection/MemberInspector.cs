@@ -83,6 +83,8 @@ internal sealed class MemberInspector : IDisposable
         // The probes take a while, so the state is read after them.
         LoomStatus status = replica.Status;
         root.Time = DateTimeOffset.UtcNow;
+        root.LacksDate = !StoreTime.IsAgreed(replica.Time);
+        root.ObserverClocks = ObserverClockReport.Of(status.Raft.ObserverClocks);
         root.CheckpointIndex = status.Raft.CheckpointIndex;
         root.Versions = status.Versions;
         root.DiffersAt = Math.Max(status.Raft.QuarantinedAt, status.Raft.StatesDifferAt);

@@ -49,6 +49,12 @@ internal sealed record RootReport
     /// <summary>One for each other member.</summary>
     public IReadOnlyList<LinkReport> Links { get; set; } = [];
 
+    /// <summary>The member knows no date of the cluster, so its workers wait.</summary>
+    public bool LacksDate { get; set; }
+
+    /// <summary>Of the observers that it feeds.</summary>
+    public IReadOnlyList<ObserverClockReport> ObserverClocks { get; set; } = [];
+
     /// <summary>Of the peer port.</summary>
     public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];
 

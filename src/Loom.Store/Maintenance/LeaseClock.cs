@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Consensus;
 
 namespace Loom.Store.Maintenance;
 
@@ -26,7 +27,8 @@ internal sealed class LeaseClock
             }
 
             bool leads = raft.Leader == raft.MemberId;
-            return Math.Max(raft.ClusterTime, leads ? stamp : stamp + ((now - seenAt) * 1_000_000));
+            long since = leads ? 0 : ClusterTime.AtLeast((now - seenAt) * 1_000_000);
+            return Math.Max(raft.ClusterTime, stamp + since);
         }
     }
 }

@@ -51,7 +51,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     {
         this.node = node;
         this.metrics = metrics;
-        Time = this.time = time ??= TimeProvider.System;
+        Time = time ?? (node is RaftNode real ? new StoreTime(() => real.Date) : TimeProvider.System);
+        this.time = time ??= TimeProvider.System;
         features = new FeatureGate(node, ConfirmAsync);
         Machine = machine;
         Options = options;
@@ -95,7 +96,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>They stay as they were at the start.</summary>
     public LoomOptions Options { get; }
 
-    /// <summary>The clock by which callers renew their leases.</summary>
+    /// <summary>The clock of callers and of backups. Its date is the one that the members agree on (T6).</summary>
     public TimeProvider Time { get; private set; }
 
     /// <summary>The scheduled backups, whose type lies on a higher layer. They end before the node closes.</summary>

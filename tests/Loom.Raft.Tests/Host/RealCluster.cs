@@ -54,6 +54,9 @@ internal sealed class RealCluster : IAsyncDisposable
     /// <summary>The clock of every member that is started from now on; null: the system's.</summary>
     public Func<long>? Now { get; set; }
 
+    /// <summary>The date of every member that is started from now on, in ticks; null: the system's.</summary>
+    public Func<long>? Date { get; set; }
+
     public IEnumerable<RaftNode> Nodes => running.Values.Select(r => r.Node);
 
     public RaftNode this[string name] => running[name].Node;
@@ -103,6 +106,7 @@ internal sealed class RealCluster : IAsyncDisposable
                 SeekLimit = seekLimit ?? settings.SeekLimit,
                 ListenTime = ListenTime,
                 Now = Now ?? settings.Now,
+                Date = Date ?? settings.Date,
                 Silence = TimeSpan.FromSeconds(1),
                 LeaderHealth = TimeSpan.FromSeconds(1),
 

@@ -385,7 +385,18 @@ public sealed class ChannelTests
         ChannelEvents events,
         ChannelSettings settings,
         MemberId self
-    ) => new(settings, new OpenGate(self), events, static () => MonotonicClock.Nanoseconds, NullLogger.Instance);
+    ) =>
+        new(
+            settings,
+            new OpenGate(self),
+            events,
+            static () => MonotonicClock.Nanoseconds,
+            Dates(),
+            NullLogger.Instance
+        );
+
+    internal static MemberDates Dates() =>
+        new(new AgreedDate(static () => MonotonicClock.Nanoseconds, AgreedDate.SystemDate), 1, long.MaxValue);
 
     private sealed class Pair : IDisposable
     {

@@ -72,6 +72,7 @@ internal sealed class TlsMember : IDisposable
             new OpenGate(Id, name, Url) { Configured = ($"m{other.Id}", url ?? other.Url) },
             Events,
             static () => MonotonicClock.Nanoseconds,
+            ChannelTests.Dates(),
             Log,
             files
         );

@@ -76,7 +76,7 @@ internal sealed class ReadLeaseViewTests
             why => why.Output.Contains("\tleaseholder\tsouth1\tA quorum had the write", StringComparison.Ordinal)
         );
 
-        // All three have one clock. A rate needs the pings of ten seconds.
+        // All three have one clock. A precise rate needs the pings of some seconds.
         DoctorRun doctor = await Wait.UntilAsync(
             async () =>
             {

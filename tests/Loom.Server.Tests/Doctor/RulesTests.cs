@@ -1,4 +1,5 @@
 using Loom.AspNetCore.Doctor;
+using Loom.Store.Inspection;
 using static Loom.Server.Tests.Doctor.Patient;
 
 namespace Loom.Server.Tests.Doctor;
@@ -50,6 +51,20 @@ internal sealed class RulesTests
         ("clock fast without leases", p => p.SpeedClock("b", 8), "Note clock-rate b"),
         ("one member measures a wrong rate", p => p.WithLeases().Link("a", "b").ClockFasterPercent = 5, ""),
         ("a right clock between two wrong ones", SpeedTwoClocks, "Warning clock-rate b; Warning clock-rate c"),
+        ("clock very slow without leases", p => p.SpeedClock("b", -50), "Warning clock-rate b"),
+        ("two dates and no majority", LeaveTwoDates, "Critical clock-offset a; Critical clock-offset b"),
+        ("clock paused", p => p.WithLeases().Link("a", "b").ClockPause = Pause(59), "Warning clock-paused b"),
+        ("clock paused without leases", p => p.Link("a", "b").ClockPause = Pause(1), "Note clock-paused b"),
+        ("clock paused long ago", p => p.WithLeases().Link("a", "b").ClockPause = Pause(61), ""),
+        ("observer a little off", p => Observe(p, new() { AheadMilliseconds = 1900, FasterPercent = 0.9 }), ""),
+        ("observer's date wrong", p => Observe(p, new() { AheadMilliseconds = -2100 }), "Warning clock-offset"),
+        ("observer's clock slow", p => Observe(p, new() { FasterPercent = -50 }), "Warning clock-rate"),
+        ("observer paused", p => Observe(p, new() { Pause = Pause(1) }), "Note clock-paused"),
+        (
+            "observer of a fast member",
+            p => Observe(p, new() { FasterPercent = -5 }).SpeedClock("b", 5),
+            "Note clock-rate b"
+        ),
         ("many far reads", p => p.WithLoad("b", reads: 10, writes: 2), "Note read-leases-would-help b"),
         ("few far reads", p => p.WithLoad("b", reads: 9, writes: 0), ""),
         ("far reads beside many writes", p => p.WithLoad("b", reads: 99, writes: 20), ""),
@@ -271,6 +286,22 @@ internal sealed class RulesTests
             Is.EqualTo(new[] { "datacenter-fatal" }),
             "that one is in the test of placement"
         );
+    }
+
+    private static PauseReport Pause(int minutesAgo) =>
+        new() { Milliseconds = 8000, AgeMilliseconds = minutesAgo * 60_000 };
+
+    private static Patient Observe(Patient patient, ObserverClockReport clock)
+    {
+        patient["b"].Root!.ObserverClocks = [clock with { Name = "edge" }];
+        return patient;
+    }
+
+    private static void LeaveTwoDates(Patient patient)
+    {
+        patient.MoveClock("b", 1e10);
+        patient.Everywhere(member => member.Root!.LacksDate = true);
+        patient.Link("a", "c").ClockOffsetMilliseconds = patient.Link("c", "b").ClockOffsetMilliseconds = null;
     }
 
     private static void SpeedTwoClocks(Patient patient)

@@ -253,7 +253,7 @@ internal sealed class SeededFaultsTests
         );
 
     /// <summary>Only the wall clock is moved, as by a wrong time server.</summary>
-    private static Dictionary<string, string> WrongClock(string offset) =>
+    internal static Dictionary<string, string> WrongClock(string offset) =>
         new()
         {
             ["LD_PRELOAD"] = Interop

@@ -52,7 +52,7 @@ internal interface IMemberView
 /// committed entries only, the order of indexes (L9), equal states at equal indexes, cluster time (T5), one vote per
 /// term, and what was durable before a crash is there after it. Each look costs what changed, not what there is.
 /// </summary>
-internal sealed class ClusterChecker(Scheduler scheduler, double fastestClock, long electionTimeout)
+internal sealed class ClusterChecker(Scheduler scheduler, double fastestSpeed, long electionTimeout)
 {
     private readonly SortedDictionary<long, (int Member, int Life)> leaders = [];
     private readonly Dictionary<(long Index, long Term), EntryReport> entries = [];
@@ -475,7 +475,7 @@ internal sealed class ClusterChecker(Scheduler scheduler, double fastestClock, l
             timeBases[entry.Term] = origin = (before, scheduler.Now);
         }
 
-        long elapsed = (long)((scheduler.Now - origin.Since) * fastestClock) + Ns.Microsecond;
+        long elapsed = (long)((scheduler.Now - origin.Since) * fastestSpeed) + Ns.Microsecond;
         if (entry.ClusterTime < before || entry.ClusterTime - origin.Stamp > elapsed)
         {
             throw new SimulationFailure(
@@ -484,7 +484,7 @@ internal sealed class ClusterChecker(Scheduler scheduler, double fastestClock, l
             );
         }
 
-        long between = (long)((scheduler.Now - previous.Since) * fastestClock) + Ns.Microsecond;
+        long between = (long)((scheduler.Now - previous.Since) * fastestSpeed) + Ns.Microsecond;
         if (entry.ClusterTime - before > between)
         {
             throw new SimulationFailure(

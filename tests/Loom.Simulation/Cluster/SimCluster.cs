@@ -203,7 +203,8 @@ internal sealed class SimCluster
             Swarm.Network,
             [.. Swarm.Places.Select(p => p.Datacenter)]
         );
-        Checker = new ClusterChecker(Scheduler, 1 + Swarm.ClockSkew, Swarm.ElectionTimeout);
+        // T5: with a clock that is at most 10 % fast, cluster time is no faster than real time.
+        Checker = new ClusterChecker(Scheduler, Math.Max(1, (1 + Swarm.ClockSkew) / 1.1), Swarm.ElectionTimeout);
         ApplyLog = new ApplyLog();
         History = new OperationHistory();
         Workload = new Workload(History, Swarm, ApplyLog);

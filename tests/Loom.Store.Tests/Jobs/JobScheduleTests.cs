@@ -26,6 +26,32 @@ internal sealed class JobScheduleTests
     }
 
     [Test]
+    public async Task A_next_time_that_lies_too_far_ahead_is_pulled_back_and_a_right_one_stays()
+    {
+        await using RunningQueue queue = new RunningQueue().Start(2);
+        JobSchedule yearly = await queue.Jobs.ScheduleAsync("yearly", "@yearly");
+        JobSchedule hourly = await queue.Jobs.ScheduleAsync("s", "@hourly");
+        await queue.Test.Store.PutAsync(
+            queue.Jobs.Keys.Schedule["s"],
+            Store.Jobs.Timetable.ToBytes(hourly with { Next = hourly.Next.AddYears(1) })
+        );
+        async Task<DateTimeOffset[]> NextAfterAsync(TimeSpan time)
+        {
+            await queue.Test.RunJobsAsync(time);
+            return [.. (await queue.Jobs.ListSchedulesAsync()).Select(one => one.Next)];
+        }
+
+        Assert.That(
+            (await NextAfterAsync(TimeSpan.FromSeconds(10)))[0].Year,
+            Is.EqualTo(2001),
+            "the worker's date may be behind"
+        );
+        Assert.That(await NextAfterAsync(TimeSpan.FromSeconds(10)), Is.EqualTo([hourly.Next, yearly.Next]));
+        await queue.Test.RunJobsAsync(TimeSpan.FromHours(1));
+        Assert.That(queue.Begun, Is.EqualTo(["s@2000-01-01T01:00:00Z"]));
+    }
+
+    [Test]
     public async Task Schedules_that_are_due_together_fire_in_one_entry()
     {
         await using RunningQueue queue = new();

@@ -307,6 +307,7 @@ internal sealed class LoomLockTests
     public async Task The_clock_of_holds_counts_as_the_system_s_does()
     {
         Assert.That(BootTime.For(TimeProvider.System), Is.SameAs(BootTime.Instance));
+        Assert.That(BootTime.For(new StoreTime(static () => null)), Is.SameAs(BootTime.Instance));
 
         // The system's clock is read before and after each time: this thread may wait in between.
         long before = TimeProvider.System.GetTimestamp(),

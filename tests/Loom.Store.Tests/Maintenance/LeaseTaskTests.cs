@@ -79,13 +79,13 @@ internal sealed class LeaseTaskTests
             ClusterTime = 4 * Second,
         };
         Assert.That(clock.Read(1000, follower), Is.EqualTo(5 * Second));
-        Assert.That(clock.Read(1500, follower), Is.EqualTo(5.5 * Second));
+        Assert.That(clock.Read(1550, follower), Is.EqualTo(5.5 * Second));
         Assert.That(
             clock.Read(3000, follower with { NoQuorum = true }),
             Is.EqualTo(5 * Second),
             "time that nobody leads does not count"
         );
-        Assert.That(clock.Read(3500, follower), Is.EqualTo(5.5 * Second));
+        Assert.That(clock.Read(3550, follower), Is.EqualTo(5.5 * Second));
         Assert.That(clock.Read(4000, follower with { LogTime = 9 * Second }), Is.EqualTo(9 * Second));
         Assert.That(
             clock.Read(9000, follower with { LogTime = 10 * Second, Leader = follower.MemberId }),

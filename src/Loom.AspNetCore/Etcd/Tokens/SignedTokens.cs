@@ -22,11 +22,14 @@ internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvid
         IssuerSigningKey = key.Verifier,
         ValidAlgorithms = [key.Method],
 
-        // etcd's tokens name no issuer and no audience. Read checks the times, on this member's clock and without skew.
+        // etcd's tokens name no issuer and no audience. Read checks the times, without skew.
         ValidateIssuer = false,
         ValidateAudience = false,
         ValidateLifetime = false,
     };
+
+    /// <summary>The same tokens by the date of the cluster, so that one member's wrong date issues none for a year (T6).</summary>
+    public SignedTokens By(TimeProvider cluster) => time == TimeProvider.System ? new(key, timeToLive, cluster) : this;
 
     /// <exception cref="RpcException">Only the public key is here.</exception>
     public void RequireIssuer()

@@ -7,7 +7,7 @@ namespace Loom.Raft.Consensus.ReadLeases;
 internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromises promises)
 {
     /// <summary>The margin is this part of the duration: twice the rated error of a clock's rate, 10 % (G2).</summary>
-    private const int MarginDivisor = 5;
+    private const int MarginDivisor = 100 / (2 * Model.ClockRate.MarginPercent);
 
     private readonly List<GrantedLease> granted = [];
 
@@ -76,6 +76,11 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     /// <summary>A request that is not granted gets no response. The member asks again at the next heartbeat.</summary>
     public void OnRequest(Message m, Progress member)
     {
+        if (state.DoubtedClocks.Contains(m.From))
+        {
+            return;
+        }
+
         promises.Want();
         long until = UsableUntil;
         GrantedLease? lease = Find(m.From);
@@ -139,12 +144,12 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     /// <summary>True: a lease has ended by time.</summary>
     public bool Expire() => granted.Count > 0 && granted.RemoveAll(lease => state.Now >= lease.EndsAt) > 0;
 
-    /// <summary>At each heartbeat: repeats the recalls, and recalls the lease of a slow holder (G6).</summary>
+    /// <summary>At each heartbeat: repeats the recalls, and recalls the lease of a slow holder (G6) or a doubted clock (G8).</summary>
     public void Check(Replicator replicator)
     {
         foreach (GrantedLease lease in granted)
         {
-            if (lease.IsRecalled)
+            if (lease.IsRecalled || state.DoubtedClocks.Contains(lease.Holder))
             {
                 Recall(lease);
             }

@@ -74,7 +74,8 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
 #if LOOM_MUTATIONS
         age = Diagnostics.Mutations.On("G2-promise-counts-from-response") ? Math.Min(age, 0) : age;
 #endif
-        if (quorum is not null && round >= firstRound && age >= 0)
+        // A fast clock ends its promise early (G8).
+        if (quorum is not null && round >= firstRound && age >= 0 && !state.DoubtedClocks.Contains(from))
         {
             Note(from, state.Now - age);
         }

@@ -45,7 +45,7 @@ internal static class ReportTable
             root.Disk is { } disk ? Words.Size(disk.FreeBytes) : Unknown,
             root.Flushes > 0 ? Words.Time(root.FlushMilliseconds) : Unknown,
             root.Links.Max(link => link.RoundTripMilliseconds) is { } trip ? Words.Time(trip) : Unknown,
-            LinkRules.ClockAhead(facts) is { } ahead ? (ahead <= -0.05 ? "-" : "+") + Words.Time(ahead) : Unknown,
+            ClockRules.ClockAhead(facts) is { } ahead ? (ahead <= -0.05 ? "-" : "+") + Words.Time(ahead) : Unknown,
             Words.Size(root.Process.ResidentBytes),
             root.Process is { OpenFiles: { } open, FileLimit: { } limit } ? $"{open}/{limit}" : Unknown,
             Certificate(member, root.Time),

@@ -248,9 +248,10 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         {
             try
             {
-                DateTimeOffset asked = time.GetUtcNow();
+                // A member that has just started knows the cluster's date only once it has heard its quorum (T6).
+                long asked = time.GetTimestamp();
                 await replica.ConfirmAsync(stop).ConfigureAwait(false);
-                return asked;
+                return time.GetUtcNow() - time.GetElapsedTime(asked);
             }
             catch (LoomException exception) when (time.GetElapsedTime(since) >= timeout)
             {
