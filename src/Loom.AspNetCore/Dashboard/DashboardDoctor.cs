@@ -71,6 +71,7 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
                 ["encrypted"] = Setting(nameof(LoomOptions.BackupKeyFile)).Length > 0,
                 ["last"] = one.Root.LastBackup?.ToUnixTimeMilliseconds(),
                 ["age"] = (one.Root.Time - one.Root.LastBackup)?.TotalSeconds,
+                ["empty"] = one.Root.IsLastBackupEmpty,
                 ["problem"] = one.Root.BackupProblem,
             };
     }

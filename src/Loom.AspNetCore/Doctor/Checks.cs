@@ -225,6 +225,13 @@ internal static class Checks
         "Mend the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
     );
 
+    public static readonly Check BackupEmpty = Add(
+        "backup-empty",
+        "The newest backup holds no key",
+        "The cluster had no key at that time. That is usual for a cluster that holds only locks.",
+        "If keys are missing, find an older backup with loom backup list. Retention keeps the newest one that has keys."
+    );
+
     public static readonly Check BackupsUnknown = Add(
         "backups-unknown",
         "No voter knows where the backups are",

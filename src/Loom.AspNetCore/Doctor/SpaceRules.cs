@@ -72,7 +72,10 @@ internal static class SpaceRules
     }
 
     private static Finding? Backups(Examined one) =>
-        one.Root.BackupProblem is { } problem ? Checks.BackupFails.Warning($"{one.Name}: {problem}", one.Name) : null;
+        one.Root.BackupProblem is { } problem ? Checks.BackupFails.Warning($"{one.Name}: {problem}", one.Name)
+        : one.Root.IsLastBackupEmpty
+            ? Checks.BackupEmpty.Note($"The newest backup of {one.Name} holds no key.", one.Name)
+        : null;
 
     private static Finding? BackupPlace(ClusterView cluster)
     {

@@ -91,7 +91,9 @@ internal sealed class MemberInspector : IDisposable
         root.UsersEnabled = replica.Machine.IsAwaited ? null : replica.Machine.Current.Auth.State.IsEnabled;
         root.OpenPeerUrls = OwnSettings.OpenPeerUrls(replica.Options, status);
         root.IsImporting = status.Warnings.Contains(NodeErrors.ImportRuns);
-        (root.LastBackup, root.BackupProblem) = (replica.LastBackup(), replica.BackupProblem());
+        (DateTimeOffset Began, long Keys)? backup = replica.LastBackup();
+        (root.LastBackup, root.IsLastBackupEmpty) = (backup?.Began, backup?.Keys == 0);
+        root.BackupProblem = replica.BackupProblem();
         return ReportJson.Write(Report(status) with { Root = root });
     }
 

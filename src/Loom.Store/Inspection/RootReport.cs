@@ -70,6 +70,9 @@ internal sealed record RootReport
     /// <summary>When the newest scheduled backup began. Null: there is none.</summary>
     public DateTimeOffset? LastBackup { get; set; }
 
+    /// <summary>That backup holds no key.</summary>
+    public bool IsLastBackupEmpty { get; set; }
+
     public double ElectionTimeoutMilliseconds { get; set; }
 
     public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];

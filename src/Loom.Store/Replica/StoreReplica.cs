@@ -105,8 +105,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>Why the scheduled backups fail. It gives null while they work, or if there are none.</summary>
     public Func<string?> BackupProblem { get; set; } = static () => null;
 
-    /// <summary>When the newest scheduled backup began. It gives null if there is none.</summary>
-    public Func<DateTimeOffset?> LastBackup { get; set; } = static () => null;
+    /// <summary>When the newest scheduled backup began, and its keys. It gives null if there is none.</summary>
+    public Func<(DateTimeOffset Began, long Keys)?> LastBackup { get; set; } = static () => null;
 
     /// <summary>Watches the certificates of the peer port, and closes with the replica. Null: it speaks cleartext.</summary>
     public CertificateMonitor? Certificates { get; init; }

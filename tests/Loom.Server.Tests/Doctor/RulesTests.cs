@@ -178,6 +178,7 @@ internal sealed class RulesTests
             "Note level-can-rise"
         ),
         ("only a standby knows the backups", BackUpOnStandby, "Warning backups-unknown"),
+        ("an empty backup", p => p["b"].Root!.IsLastBackupEmpty = true, "Note backup-empty b"),
         ("a voter knows the backups", p => p["b"].Root!.Settings["BackupSchedule"] = "off", ""),
         ("other timeout", p => p["b"].Root!.Settings["ElectionTimeout"] = "2 s", "Warning settings-differ"),
         (

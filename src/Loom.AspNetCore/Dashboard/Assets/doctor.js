@@ -55,7 +55,11 @@ const FINDINGS = [
 
 const BACKUPS = [
   ["Member", ({ member }) => h("b", member)],
-  ["State", ({ problem, last }) => (problem ? badge("bad", "failing") : last ? badge("good", "tested") : "none known")],
+  [
+    "State",
+    ({ problem, empty, last }) =>
+      problem ? badge("bad", "failing") : empty ? badge("warn", "no keys") : last ? badge("good", "tested") : "none known",
+  ],
   ["Newest", ({ last }) => moment(last)],
   ["Age", ({ age }) => duration(age && Math.max(0, age)), "number"],
   ["Schedule", ({ schedule }) => h("span.code", schedule)],

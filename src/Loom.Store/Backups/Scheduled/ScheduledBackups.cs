@@ -35,8 +35,8 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     private long failures;
     private volatile string? failure;
 
-    // False while all attempts have found nothing to save.
-    private volatile bool hasBackup;
+    // Null while all attempts have found nothing to save.
+    private volatile BackupName? newest;
 
     // UTC ticks at which the attempt under way began; 0: there is none.
     private long attemptBegan;
@@ -50,8 +50,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger(BackupEvents.Category);
         meter = CreateMeter();
         replica.BackupProblem = Problem;
-        replica.LastBackup = () =>
-            hasBackup ? DateTimeOffset.FromUnixTimeSeconds(Volatile.Read(ref lastSuccess)) : null;
+        replica.LastBackup = () => newest is { } name ? (name.Time, name.Keys) : null;
         CancellationToken stop = closing.Token;
         running = Task.Run(() => RunAsync(stop));
     }
@@ -160,8 +159,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         DateTimeOffset now = time.GetUtcNow();
         BackupName? last = own.List(stop).Find(name => name.Time <= now);
         Volatile.Write(ref lastSuccess, last?.Time.ToUnixTimeSeconds() ?? 0);
-        hasBackup = last is not null;
-        return last;
+        return newest = last;
     }
 
     /// <summary>The first keys of a cluster make a backup due at once, because an import brings all its data as one step.</summary>
@@ -190,13 +188,13 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     {
         DateTimeOffset began = await CatchUpAsync(stop).ConfigureAwait(false);
         StateGeneration state = replica.Machine.ServingKeys;
-        if (!hasBackup && state.Epoch == 0)
+        if (newest is null && state.Epoch == 0)
         {
             EarlierBackups.RequireNone(storage, replica.Status.Raft.ClusterId, options, stop);
         }
 
         long first = MachineState.Initial.Revision;
-        if (!hasBackup && state.Revision == first && state.Auth.State.Users.Count == 0)
+        if (newest is null && state.Revision == first && state.Auth.State.Users.Count == 0)
         {
             Volatile.Write(ref lastSuccess, began.ToUnixTimeSeconds());
             return own.NameOf(began, first, keys: 0);
@@ -205,9 +203,10 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         long clock = time.GetTimestamp();
         LoomBackupReport report = await new BackupAttempt(replica, own).RunAsync(began, stop).ConfigureAwait(false);
         Volatile.Write(ref lastSuccess, began.ToUnixTimeSeconds());
-        hasBackup = true;
+        BackupName taken = own.NameOf(began, report.Revision.Number, report.Keys);
+        newest = taken;
         Log(report, time.GetElapsedTime(clock));
-        return own.NameOf(began, report.Revision.Number, report.Keys);
+        return taken;
     }
 
     private void Log(LoomBackupReport report, TimeSpan took)
