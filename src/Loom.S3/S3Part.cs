@@ -1,4 +1,5 @@
 using Amazon.S3.Model;
+using Loom.Platform;
 using Loom.Store.Model;
 
 namespace Loom.S3;
@@ -21,6 +22,7 @@ internal sealed class S3Part(
     private byte[] piece = new byte[S3Upload.PieceBytes];
     private int filled;
     private long length;
+    private uint checksum;
 
     // The upload that is not completed: first that of the part, then that of the copy.
     private S3Upload? upload;
@@ -48,26 +50,17 @@ internal sealed class S3Part(
     {
         Send();
         (tag, upload, piece) = (upload!.Complete(), null, []);
-        GetObjectRequest Request() =>
-            new()
-            {
-                BucketName = connection.Url.Bucket,
-                Key = key,
-                EtagToMatch = tag,
-            };
-        return new BackupSource(
-            storage.PathOf(name + Suffix),
-            () => new S3Download(connection, Request(), cancellationToken),
-            () => length
-        );
+        return new BackupSource(storage.PathOf(name + Suffix), Download, () => length);
     }
 
     public override void Publish()
     {
         upload = new S3Upload(connection, storage.KeyOf(name), cancellationToken);
-        for (long from = 0; from < length; from += S3Upload.PieceBytes)
+        if (!TryCopy(upload))
         {
-            upload.Copy(key, from, Math.Min(S3Upload.PieceBytes, length - from));
+            upload.Abort(cancellationToken);
+            upload = new S3Upload(connection, storage.KeyOf(name), cancellationToken);
+            Relay(upload);
         }
 
         // A condition on the copy would be simpler, but SeaweedFS 4.18 refuses it for the object of a multipart upload.
@@ -102,6 +95,49 @@ internal sealed class S3Part(
         base.Dispose(disposing);
     }
 
+    private S3Download Download() =>
+        new(
+            connection,
+            new GetObjectRequest
+            {
+                BucketName = connection.Url.Bucket,
+                Key = key,
+                EtagToMatch = tag,
+            },
+            cancellationToken
+        );
+
+    private bool TryCopy(S3Upload target)
+    {
+        for (long from = 0; from < length; from += S3Upload.PieceBytes)
+        {
+            if (!target.TryCopy(key, from, Math.Min(S3Upload.PieceBytes, length - from)))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>For a server that cannot copy, such as rclone: the tested object goes through this process once more.</summary>
+    private void Relay(S3Upload target)
+    {
+        using S3Download source = Download();
+        byte[] bytes = new byte[S3Upload.PieceBytes];
+        uint relayed = 0;
+        while (source.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false) is > 0 and int count)
+        {
+            relayed = Crc32C.Continue(relayed, bytes.AsSpan(0, count));
+            target.Send(bytes, count);
+        }
+
+        if (relayed != checksum)
+        {
+            throw new S3Exception($"{key} has changed after its test. Check the server and the network.");
+        }
+    }
+
     private long PublishedLength()
     {
         try
@@ -120,6 +156,7 @@ internal sealed class S3Part(
     {
         upload ??= new S3Upload(connection, key, cancellationToken);
         upload.Send(piece, filled);
+        checksum = Crc32C.Continue(checksum, piece.AsSpan(0, filled));
         (length, filled) = (length + filled, 0);
     }
 

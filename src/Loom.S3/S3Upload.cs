@@ -53,8 +53,8 @@ internal sealed class S3Upload
         Add(connection.Call($"write {key}", (s3, token) => s3.UploadPartAsync(request, token), cancellationToken).ETag);
     }
 
-    /// <summary>The server copies the next piece from another object.</summary>
-    public void Copy(string source, long from, long count)
+    /// <summary>The server copies the next piece from another object. False: it knows no such copy, and nothing was added.</summary>
+    public bool TryCopy(string source, long from, long count)
     {
         CopyPartRequest request = new()
         {
@@ -67,7 +67,18 @@ internal sealed class S3Upload
             UploadId = id,
             PartNumber = Next,
         };
-        Add(connection.Call($"copy {source}", (s3, token) => s3.CopyPartAsync(request, token), cancellationToken).ETag);
+
+        // Such a server takes the request for an empty piece, and responds without the result of a copy.
+        string? tag = connection
+            .Call($"copy {source}", (s3, token) => s3.CopyPartAsync(request, token), cancellationToken)
+            .ETag;
+        if (string.IsNullOrEmpty(tag))
+        {
+            return false;
+        }
+
+        Add(tag);
+        return true;
     }
 
     /// <summary>Returns the tag of the object.</summary>

@@ -326,6 +326,26 @@ public sealed class S3BackupTests
         );
     }
 
+    [Test]
+    public async Task A_server_that_cannot_copy_gets_the_tested_backup_once_more()
+    {
+        await using LoomStore store = await LoomStore.OpenAsync(
+            new LoomOptions { DataDirectory = Path.Combine(root, "relayed") }
+        );
+        for (int i = 0; i < 17; i++)
+        {
+            await store.PutAsync(new[] { (byte)i }, RandomNumberGenerator.GetBytes(1 << 20));
+        }
+
+        using WithoutCopy client = new(s3.Endpoint);
+        LoomS3Storage storage = new("s3://backups/relayed", client);
+        await using Stream archive = await store.Maintenance.OpenBackupAsync();
+        LoomBackupReport saved = await LoomBackup.SaveAsync(archive, storage, "one");
+
+        Assert.That(LoomBackup.TestRestore(storage, "one").Hash, Is.EqualTo(saved.Hash));
+        Assert.That(await s3.UploadsAsync("relayed"), Is.Empty);
+    }
+
     /// <summary>As rclone responds for a bucket without uploads. A missing bucket stays an error.</summary>
     [TestCase("NoSuchUpload", true)]
     [TestCase("NoSuchBucket", false)]
@@ -465,4 +485,18 @@ public sealed class S3BackupTests
 
     private string Url(string key, string? endpoint = null) =>
         $"s3://{S3Server.Bucket}/{key}?endpoint=http://{endpoint ?? s3.Endpoint}";
+
+    /// <summary>Gets for the copy of a piece what rclone responds: success, and no result.</summary>
+    private sealed class WithoutCopy(string endpoint)
+        : AmazonS3Client(
+            S3Server.KeyId,
+            S3Server.Secret,
+            new AmazonS3Config { ServiceURL = "http://" + endpoint, ForcePathStyle = true }
+        )
+    {
+        public override Task<CopyPartResponse> CopyPartAsync(
+            CopyPartRequest request,
+            CancellationToken cancellationToken = default
+        ) => Task.FromResult(new CopyPartResponse());
+    }
 }
