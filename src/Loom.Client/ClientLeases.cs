@@ -12,6 +12,8 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases, IStorePart
 {
     public object Shared => calls.Core;
 
+    public StoreHistory History => calls.Core.Servers.History;
+
     public Meter Meter => calls.Core.Meter;
 
     public async ValueTask<LeaseGrant> GrantAsync(

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Loom.Client;
 using Loom.Client.Calls;
+using Loom.Client.Connections;
 using Loom.Client.Options;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
@@ -19,6 +20,7 @@ namespace Loom.Store;
 /// <remarks>
 /// A write is applied once, also when the client repeats it at another server. Writes of one key keep the order of
 /// their calls. Each read sees all that the client has written or read before, also a local one.
+/// The client follows its cluster through a restore. Its watches, locks and running calls then end with NewEpoch.
 /// A call fails with NoQuorum if no server is reached within <see cref="LoomClientOptions.RequestTimeout"/>.
 /// The calls of an operator are on a replica (<c>ILoomReplica</c>), and in the command <c>loom</c>.
 /// </remarks>
@@ -70,6 +72,8 @@ public sealed class LoomClient : ILoomStore, IStoreView
     internal CallerCalls Calls => calls;
 
     object IStoreView.Shared => calls.Core;
+
+    StoreHistory IStoreView.History => calls.Core.Servers.History;
 
     bool IStoreView.IsView => calls.IsView;
 
@@ -128,7 +132,9 @@ public sealed class LoomClient : ILoomStore, IStoreView
         {
             TransactionReads.ThrowIfInside(this);
             StoreWrite write = new() { Txn = ClientTranslation.Request(transaction), MaxBytes = transaction.MaxBytes };
-            WriteResponse written = await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false);
+            WriteResponse written = await calls
+                .WriteAsync(write, cancellationToken, transaction.History)
+                .ConfigureAwait(false);
             return ClientTranslation.Result(written.Txn, new Revision(written.Revision), written.Deduplicated);
         }
 
@@ -139,7 +145,12 @@ public sealed class LoomClient : ILoomStore, IStoreView
 
         ReadRequest read = new() { Txn = ClientTranslation.Request(transaction), MaxBytes = transaction.MaxBytes };
         ReadResponse response = await calls
-            .ReadAsync(read, readOnlyConsistency ?? ReadConsistency.Linearizable, cancellationToken)
+            .ReadAsync(
+                read,
+                readOnlyConsistency ?? ReadConsistency.Linearizable,
+                cancellationToken,
+                transaction.History
+            )
             .ConfigureAwait(false);
         return ClientTranslation.Result(response.Txn, new Revision(response.Revision));
     }
@@ -249,9 +260,10 @@ public sealed class LoomClient : ILoomStore, IStoreView
         }
 
         Wire.WatchCreateRequest request = ClientTranslation.Request(query);
+        ClientHistory history = query.History as ClientHistory ?? calls.Core.Servers.History;
         return query.From.Number == 0
-            ? WatchAfterAsync(calls.BeginWatchAsync(cancellationToken), request, cancellationToken)
-            : new ResumingWatch(calls.Core, calls.Credentials, request).ReadAsync(cancellationToken);
+            ? WatchAfterAsync(calls.BeginWatchAsync(history, cancellationToken), request, history, cancellationToken)
+            : Watch(request, history).ReadAsync(cancellationToken);
     }
 
     /// <summary>
@@ -289,18 +301,18 @@ public sealed class LoomClient : ILoomStore, IStoreView
         }
     }
 
+    private ResumingWatch Watch(Wire.WatchCreateRequest request, ClientHistory history) =>
+        new(calls.Core, calls.Credentials, request) { History = history };
+
     private async IAsyncEnumerable<WatchBatch> WatchAfterAsync(
         Task<Revision> now,
         Wire.WatchCreateRequest request,
+        ClientHistory history,
         [EnumeratorCancellation] CancellationToken token
     )
     {
         request.StartRevision = (await now.WaitAsync(token).ConfigureAwait(false)).Next.Number;
-        await foreach (
-            WatchBatch batch in new ResumingWatch(calls.Core, calls.Credentials, request)
-                .ReadAsync(token)
-                .ConfigureAwait(false)
-        )
+        await foreach (WatchBatch batch in Watch(request, history).ReadAsync(token).ConfigureAwait(false))
         {
             yield return batch;
         }

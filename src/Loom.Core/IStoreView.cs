@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Loom.Store.Model;
 
 namespace Loom.Store;
 
@@ -7,6 +8,8 @@ internal interface IStorePart
 {
     /// <summary>The same object for all views of the store (<see cref="ILoomStore.As"/>).</summary>
     object Shared { get; }
+
+    StoreHistory History { get; }
 
     /// <summary>For what runs on the store, such as workers. Null: the store measures nothing.</summary>
     Meter? Meter { get; }
@@ -20,6 +23,8 @@ internal interface IStoreView
 {
     /// <inheritdoc cref="IStorePart.Shared"/>
     object Shared { get; }
+
+    StoreHistory History { get; }
 
     /// <summary>This is the store of another identity.</summary>
     bool IsView { get; }
@@ -35,4 +40,8 @@ internal static class StoreViews
 {
     /// <summary>What all views of a store share. A decorator shares nothing.</summary>
     public static object Shared(this ILoomStore store) => store is IStoreView view ? view.Shared : store;
+
+    /// <summary>A caller takes it before the read whose result it will rely on.</summary>
+    public static StoreHistory History(this ILoomStore store) =>
+        store is IStoreView view ? view.History : (store.Leases as IStorePart)?.History ?? StoreHistory.Endless;
 }

@@ -55,6 +55,9 @@ internal interface IRaftNode : IAsyncDisposable
 
     Configuration Configuration { get; }
 
+    /// <summary>Of the state that readers see, or a little ahead of it. Null: an observer is between two histories.</summary>
+    Lineage? Lineage => Lineage.Empty;
+
     /// <summary>Asks the members for facts that are not in the log, and responds to their requests.</summary>
     MemberRpc Rpc { get; }
 

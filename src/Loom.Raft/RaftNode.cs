@@ -156,6 +156,9 @@ public sealed class RaftNode : IRaftNode
 
     internal MemberRpc Rpc => host.Rpc;
 
+    /// <inheritdoc/>
+    Lineage? IRaftNode.Lineage => host.Lineage;
+
     /// <summary>
     /// Proposes a payload and completes when THIS replica has applied it, so the caller reads its own write here.
     /// It is then flushed on a majority.

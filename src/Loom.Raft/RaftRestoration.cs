@@ -78,6 +78,7 @@ internal sealed class RaftRestoration(
     /// <param name="hash">SHA-256 of all of it, by which it is known.</param>
     /// <param name="variant">What else the restored state depends on.</param>
     /// <param name="settings">The snapshot's settings that the new cluster keeps, as "name=value".</param>
+    /// <param name="isCopy">The new cluster does not take the place of the old one (H2).</param>
     /// <exception cref="RaftException">CannotOpen: the options contradict themselves, or the directory is used or
     /// cannot be made.</exception>
     public static RaftRestoration Begin(
@@ -85,14 +86,15 @@ internal sealed class RaftRestoration(
         SnapshotManifest from,
         ReadOnlyMemory<byte> hash,
         long variant,
-        IEnumerable<string>? settings = null
+        IEnumerable<string>? settings = null,
+        bool isCopy = false
     )
     {
         RaftNodeOptions copy = Forming(options);
         Configuration list = Check(options, settings);
         string path = copy.DataDirectory.TrimEnd('/');
         RequireEmpty(path);
-        StatePosition at = Reset(from.At, out LogStart start);
+        StatePosition at = Reset(from, isCopy, out LogStart start);
         DirectoryLock hold = DirectoryLock.Acquire(path);
         try
         {
@@ -155,9 +157,15 @@ internal sealed class RaftRestoration(
     }
 
     /// <summary>The same place for the new cluster: its cluster time and hash go on, its sessions begin anew.</summary>
-    private static StatePosition Reset(StatePosition at, out LogStart start)
+    private static StatePosition Reset(SnapshotManifest from, bool isCopy, out LogStart start)
     {
-        (UInt128 applyHash, long clusterTime) = AppliedSection.Decode(at.Section.Span, new SessionTable());
+        StatePosition at = from.At;
+        (UInt128 applyHash, long clusterTime) = AppliedSection.Decode(
+            at.Section.Span,
+            new SessionTable(),
+            out Lineage old
+        );
+        Lineage lineage = old.Restored(from.ClusterId, isCopy);
         start = new LogStart(at.Index, at.Term, clusterTime);
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("S8-sessions-kept"))
@@ -165,7 +173,7 @@ internal sealed class RaftRestoration(
             return at;
         }
 #endif
-        return at with { Section = AppliedSection.Encode(applyHash, clusterTime, new SessionTable()) };
+        return at with { Section = AppliedSection.Encode(applyHash, clusterTime, new SessionTable(), lineage) };
     }
 
     /// <summary>

@@ -28,7 +28,8 @@ public static partial class LoomBackup
     /// <param name="revisionBump">
     /// By how much the revision is raised; the history before it counts as compacted. Clients of the old cluster may
     /// have seen revisions above the backup's: they must not meet the same numbers with other content.
-    /// Zero keeps revision and history. Use it only if no client has seen such a revision.
+    /// Zero keeps revision and history. Use it only if no client has seen such a revision. It makes a copy: no observer
+    /// or client of the old cluster follows it.
     /// </param>
     /// <param name="dryRun">Only verifies, and says what it would do.</param>
     /// <param name="cancellationToken">Ends it; what was made is removed.</param>
@@ -173,7 +174,8 @@ public static partial class LoomBackup
             backup.Description,
             backup.Digest,
             bump,
-            settings
+            settings,
+            isCopy: bump == 0
         );
         using (
             LoomStateMachine machine = new(

@@ -136,6 +136,8 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
 
     public object Shared => access.Replica;
 
+    public StoreHistory History => machine.History;
+
     public Meter? Meter => access.Replica.Meter;
 
     /// <summary>

@@ -27,6 +27,7 @@ public sealed partial class LoomStore
         }
 
         // What comes after the call belongs to it, whenever its reader begins to read.
+        query = query with { History = query.History ?? Replica.Machine.History };
         long now = Replica.Machine.ServingKeys.Revision;
         return ReadAsync(
             query.From.Number > 0 ? query : query with { From = new Revision(now + 1) },
@@ -58,6 +59,13 @@ public sealed partial class LoomStore
         await Access.WaitAsync(ReadConsistency.Local, cancellationToken).ConfigureAwait(false);
         await using LoomWatchStream stream = OpenWatches();
         stream.Add(0, query);
+
+        // From here on, the end of the history ends the watch.
+        if (query.History!.HasEnded)
+        {
+            throw query.History.WatchEnd(Replica.Machine.Current.CompactRevision);
+        }
+
         while (await stream.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
         {
             if (stream.TryRead(out WatchMessage? message))

@@ -68,6 +68,7 @@ public sealed partial class LoomStore
     )
     {
         ArgumentNullException.ThrowIfNull(transaction);
+        transaction.History?.ThrowIfEnded();
         if (transaction.IsReadOnly)
         {
             ThrowIf(OperationChecks.CheckForm(transaction, Replica.Operations));
@@ -83,9 +84,11 @@ public sealed partial class LoomStore
                     cancellationToken
                 )
                 .ConfigureAwait(false);
-            return await ColdReads
+            TransactionResult read = await ColdReads
                 .RunAsync((Store: this, Reads: transaction), static all => all.Store.Read(all.Reads), cancellationToken)
                 .ConfigureAwait(false);
+            transaction.History?.ThrowIfEnded();
+            return read;
         }
 
         TransactionReads.ThrowIfInside(this);

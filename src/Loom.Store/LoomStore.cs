@@ -108,6 +108,8 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
 
     object IStoreView.Shared => Replica;
 
+    StoreHistory IStoreView.History => Volatile.Read(ref access)?.Replica.Machine.History ?? StoreHistory.Endless;
+
     bool IStoreView.IsView => !Access.Trusts;
 
     private CallerAccess Access => Volatile.Read(ref access) ?? throw NodeErrors.NotOpen();

@@ -52,10 +52,19 @@ internal static class LoomStoreFactory
             Audit = Audit(copy),
             Trimming = { Now = static () => MonotonicClock.Nanoseconds },
         };
+        RaftNodeOptions raft = copy.ToRaft();
+        ObserverHistories? histories = scratch is null
+            ? null
+            : new(
+                machine,
+                () => Volatile.Read(ref node)!,
+                Path.GetDirectoryName(Path.GetFullPath(scratch.Folder))!,
+                Log(copy)
+            );
+        raft.BeforeNewHistory = histories is null ? null : histories.BeforeNewHistoryAsync;
         EventKeeper? events = null;
         try
         {
-            RaftNodeOptions raft = copy.ToRaft();
             raft.FormationCheck = await StartRestore
                 .RunAsync(copy, copy.LoggerFactory.CreateLogger(BackupEvents.Category), cancellationToken)
                 .ConfigureAwait(false);
@@ -82,6 +91,7 @@ internal static class LoomStoreFactory
                 Observer = new WriteObserver(node, copy.Name, Log(copy)),
                 Events = events,
                 Scratch = scratch,
+                KeptCopy = () => histories?.Warning(),
                 Certificates = MonitorCertificates(copy),
                 ClusterToken = () => node.ClusterToken,
             };

@@ -60,6 +60,10 @@ internal static class ReplicaCalls
         }
     }
 
+    /// <inheritdoc cref="IRaftNode.Lineage"/>
+    public static Raft.Model.Lineage? Lineage(this ILoomReplica store) =>
+        store is LoomStore own ? own.Replica.Lineage : Raft.Model.Lineage.Empty;
+
     /// <inheritdoc cref="Replica.StoreReplica.Load"/>
     public static LoadReport RecentLoad(this ILoomReplica store) => store is LoomStore own ? own.Replica.Load : default;
 

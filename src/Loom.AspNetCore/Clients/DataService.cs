@@ -1,8 +1,10 @@
+using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store;
 using Loom.Store.Model;
 using Wire = Loom.Client.Protos.Etcd;
@@ -43,6 +45,11 @@ internal sealed class DataService(
         if (StoreTime.IsAgreed(store.Time))
         {
             hello.DateMicros = (store.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        }
+
+        if (store.Lineage() is { } lineage && lineage.Cluster == raft.ClusterId)
+        {
+            Relate(hello, lineage.Ancestry, AncestryOf(request));
         }
 
         return Task.FromResult(hello);
@@ -99,6 +106,38 @@ internal sealed class DataService(
         ServerCallContext context
     ) =>
         streams.RunAsync(context, async ending =>
-            await DataWatch.RunAsync(await callers.RequireUserAsync(context), request, responseStream, ending.Token)
+            await DataWatch.RunAsync(
+                await callers.RequireUserAsync(context),
+                context.GetHttpContext().Features.Get<StoreHistory>() ?? store.History(),
+                request,
+                responseStream,
+                ending.Token
+            )
         );
+
+    /// <summary>Tells the client how this cluster is related to its own (H2).</summary>
+    private static void Relate(HelloResponse hello, Ancestry own, Ancestry? theirs)
+    {
+        WireWriter bytes = new();
+        own.Encode(bytes);
+        hello.Ancestry = ByteString.CopyFrom(bytes.Written);
+        if (theirs is not null && theirs.Cluster != own.Cluster)
+        {
+            hello.Continues = own.Continues(theirs);
+            hello.WhyNot = hello.Continues ? "" : own.WhyNot(theirs);
+        }
+    }
+
+    private static Ancestry? AncestryOf(HelloRequest request)
+    {
+        try
+        {
+            WireReader reader = new(request.Ancestry.Span);
+            return request.Ancestry.IsEmpty ? null : Ancestry.Decode(ref reader);
+        }
+        catch (WireException)
+        {
+            throw new LoomException(LoomErrorCode.InvalidRequest, "The request holds no ancestry of a cluster.");
+        }
+    }
 }

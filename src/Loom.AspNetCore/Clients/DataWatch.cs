@@ -2,6 +2,7 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
 using Loom.Store;
+using Loom.Store.Model;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;
@@ -19,6 +20,7 @@ internal static class DataWatch
 
     public static async Task RunAsync(
         ILoomReplica caller,
+        StoreHistory history,
         Wire.WatchCreateRequest request,
         IServerStreamWriter<WatchNews> responses,
         CancellationToken ending
@@ -27,7 +29,7 @@ internal static class DataWatch
         await using LoomWatchStream watches = caller.OpenWatches();
         watches.Add(0, WatchTranslation.Query(request));
         long told = request.StartRevision - 1;
-        await responses.WriteAsync(new WatchNews { Revision = told, Bookmark = true }, ending);
+        await TellAsync(new WatchNews { Revision = told, Bookmark = true });
         TimeSpan interval = FirstInterval;
         Task<bool>? more = null;
         while (true)
@@ -55,13 +57,23 @@ internal static class DataWatch
                 && (!news.Bookmark || news.Revision > told)
             )
             {
-                await responses.WriteAsync(news, ending);
+                await TellAsync(news);
                 told = news.Revision;
                 if (news.Compacted is not null)
                 {
                     return;
                 }
             }
+        }
+
+        // The position is read first: while the history lasts, it is one of that history. Afterwards the client
+        // opens another stream, and learns there what has become of its own position.
+        Task TellAsync(WatchNews news)
+        {
+            news.Position = caller.Lineage() is { Cluster: not 0 } own ? own.Position.ToString() : "";
+            return history.HasEnded
+                ? throw new LoomException(LoomErrorCode.StateAwaited, $"{history.Reason}.")
+                : responses.WriteAsync(news, ending);
         }
     }
 

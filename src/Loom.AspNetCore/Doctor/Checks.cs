@@ -12,7 +12,7 @@ internal static class Checks
         "endpoint-down",
         "An endpoint gives no response",
         "The doctor could not ask an address of --endpoints. It is critical when no endpoint responds.",
-        "Check the address, and that the node runs. Name other members too: --endpoints host:port,host:port. On a slow link, raise --wait."
+        "Check the address, and that the node runs. Name other members too: --endpoints host:port,host:port. On a slow link, raise --wait. If all members are lost, restart no observer, because it may hold the newest copy: docs/operate/observers.md."
     );
 
     public static readonly Check EndpointsDiffer = Add(
@@ -34,6 +34,13 @@ internal static class Checks
         "The examined members have no quorum",
         "Too few of them vote and reach each other, so their writes and linearizable reads fail. Members that were not examined may be working.",
         "Look on the machines of the other voters. Start those that have stopped, or repair their connections. If most voters are lost for good, follow docs/operate/lost-majority.md."
+    );
+
+    public static readonly Check ObserverStranded = Add(
+        "observer-stranded",
+        "An observer has data, and no member feeds it",
+        "Its members are down, or a cluster has their addresses that was not restored from the observer's. The observer serves old data in local reads. It may hold the newest copy, which a restart deletes.",
+        "Start the members. If all are lost, save the observer's data: loom backup save FILE --endpoints OBSERVER. Restore that file: docs/operate/restore.md. The observer then follows by itself. Restart it only to give its data up."
     );
 
     public static readonly Check MemberUnknown = Add(

@@ -43,6 +43,13 @@ internal static class Diagnosis
             {
                 yield return Checks.EndpointDown.CriticalIf(isBlind, said);
             }
+            else if (endpoint.IsStranded)
+            {
+                yield return Checks.ObserverStranded.CriticalIf(
+                    isBlind,
+                    $"The observer at {endpoint.Address} says: {said}"
+                );
+            }
             else if (endpoint.State == EndpointState.HasNoData)
             {
                 yield return Checks.NotReady.CriticalIf(

@@ -98,6 +98,14 @@ internal static class MemberRules
             );
         }
 
+        if (status.RefusedClusterId != 0)
+        {
+            yield return Checks.ObserverStranded.Warning(
+                $"{one.Name} refuses an observer of cluster {status.RefusedClusterId:x}. This cluster does not continue that one.",
+                one.Name
+            );
+        }
+
         foreach (Finding finding in Damage(one))
         {
             yield return finding;

@@ -17,7 +17,11 @@ internal sealed record EndpointReport(
     EndpointState State,
     string? ClusterId = null,
     string? Problem = null
-);
+)
+{
+    /// <summary>It is an observer with data, and has had no source for three election timeouts.</summary>
+    public bool IsStranded { get; init; }
+}
 
 internal enum EndpointState
 {

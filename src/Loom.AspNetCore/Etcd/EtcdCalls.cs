@@ -4,7 +4,9 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Translation;
 using Loom.Store;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Etcd;
 
@@ -27,10 +29,15 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         using Activity? span = CallSpans.Start(context);
         try
         {
-            headers.RequireClusterIfNamed(context);
+            StoreHistory? history = await headers.Positions.EnterAsync(context);
             headers.RequireLeaderIfAsked(context);
             await formation.PassAsync(context);
             TResponse response = await continuation(request, context);
+            if (history is not null && headers.Positions.After(history) is { } position)
+            {
+                context.ResponseTrailers.Add(CallMetadata.Position, position);
+            }
+
             metrics.Sent((IMessage)response);
             call.End(context.Status.StatusCode);
             CallSpans.End(span, context.Status.StatusCode);
@@ -72,7 +79,11 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         CallMetrics.Counted call = metrics.Begin(context.Method, type);
         try
         {
-            headers.RequireClusterIfNamed(context);
+            if (await headers.Positions.EnterAsync(context) is { } history)
+            {
+                context.GetHttpContext().Features.Set(history);
+            }
+
             headers.RequireLeaderIfAsked(context);
             await stream();
             call.End(context.Status.StatusCode);

@@ -1,7 +1,5 @@
-using System.Globalization;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Client.Translation;
 using Loom.Raft;
 using Loom.Store;
 using Microsoft.Extensions.Primitives;
@@ -10,7 +8,7 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Makes response headers. Cluster and member never change and the term rarely does, so the status behind them is read
+/// Makes response headers. Cluster, member and term rarely change, so the status behind them is read
 /// at most every 10 ms, not per call;
 /// the revision is always the response's own.
 /// </summary>
@@ -18,6 +16,8 @@ internal sealed class HeaderSource(ILoomReplica store)
 {
     private const long MaxAgeMilliseconds = 10;
     private Cached? cached;
+
+    public ClientPositions Positions { get; } = new(store);
 
     /// <summary>A leader is known, now: false as soon as an election begins.</summary>
     public bool HasLeader => Current().HasLeader;
@@ -40,25 +40,6 @@ internal sealed class HeaderSource(ILoomReplica store)
         if (AsksForLeader(context) && !HasLeader)
         {
             throw EtcdError.Refused(LoomErrorCode.NoQuorum);
-        }
-    }
-
-    /// <summary>Another cluster may have taken the address that a client knows, or stand behind the same load balancer.</summary>
-    /// <exception cref="LoomException">Failed: the caller means another cluster.</exception>
-    public void RequireClusterIfNamed(ServerCallContext context)
-    {
-        if (
-            context.GetHttpContext().Request.Headers.TryGetValue(CallMetadata.Cluster, out StringValues named)
-            && !(
-                ulong.TryParse(named, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
-                && id == Current().ClusterId
-            )
-        )
-        {
-            throw new LoomException(
-                LoomErrorCode.Failed,
-                "This server is not in the cluster that the client means. Nothing was applied. Check the client's endpoints."
-            );
         }
     }
 

@@ -1,7 +1,9 @@
+using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Options;
+using Loom.Client.Translation;
 using Loom.Store;
 
 namespace Loom.Client.Calls;
@@ -27,8 +29,12 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     /// <summary>The <see cref="ClientCall.MayRetry"/> of later calls. A short command reports a lost quorum at once.</summary>
     public bool MayRetry { get; set; } = true;
 
-    public ClientCall Begin(CallKind kind, CancellationToken token, TimeSpan? timeout = null) =>
-        new(kind, timeout ?? settings.RequestTimeout, token) { MayRetry = MayRetry };
+    public ClientCall Begin(
+        CallKind kind,
+        CancellationToken token,
+        TimeSpan? timeout = null,
+        ClientHistory? history = null
+    ) => new(kind, history ?? servers.History, timeout ?? settings.RequestTimeout, token) { MayRetry = MayRetry };
 
     /// <exception cref="LoomException">Its outcome covers all attempts.</exception>
     public async ValueTask<TResponse> RunAsync<TRequest, TResponse>(
@@ -52,7 +58,9 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
                 );
                 using AsyncUnaryCall<TResponse> attempt = rpc(server, request, new(headers, DeadlineOf(call)));
                 response = attempt.ResponseAsync;
-                return await response.WaitAsync(call.Left, call.Token).ConfigureAwait(false);
+                TResponse result = await response.WaitAsync(call.Left, call.Token).ConfigureAwait(false);
+                Reach(call, attempt.GetTrailers());
+                return result;
             }
             catch (Exception exception) when (exception is TimeoutException or OperationCanceledException)
             {
@@ -94,25 +102,26 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     {
         while (true)
         {
-            Task changed = servers.Changed;
+            // Before the look at the history, so that it is no server of a later one.
+            (Task changed, ServerConnection? server) = (servers.Changed, servers.Server);
             call.ThrowIfOver();
             if (servers.IsClosed)
             {
                 throw call.Fail(new LoomException(LoomErrorCode.Stopped, "The client is closed. Make a new one."));
             }
 
-            if (servers.Server is { } server)
+            if (server is not null)
             {
-                return (
-                    server,
-                    caller.Headers ?? await caller.LogInAsync(this, call, servers.Cluster).ConfigureAwait(false)
-                );
+                Metadata login = caller.Headers ?? await caller.LogInAsync(this, call).ConfigureAwait(false);
+                return (server, HeadersOf(login, call.History, server));
             }
 
             if (servers.Failure is { } failure)
             {
                 call.Cause =
-                    failure.IsTransient && call.MayRetry ? failure : throw call.Fail(new(failure.Code, failure.Text));
+                    failure is { IsTransient: true, Code: not LoomErrorCode.OtherCluster } && call.MayRetry
+                        ? failure
+                        : throw call.Fail(new(failure.Code, failure.Text));
             }
 
             servers.Start();
@@ -124,6 +133,15 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     /// <exception cref="LoomException">No further attempt would help, or the time is over.</exception>
     public async ValueTask RecoverAsync(ClientCall call, ServerConnection server, LoomException error, int failures)
     {
+        if (
+            error is { Code: LoomErrorCode.NewEpoch, InnerException: RpcException refusal }
+            && refusal.Trailers.GetValue(CallMetadata.Position) is { } position
+        )
+        {
+            servers.Leave(call.History, ClusterOf(call.History, server), position, error.Text);
+            throw call.HistoryEnded();
+        }
+
         Task changed = servers.Changed;
         if (error.Code is LoomErrorCode.DeadlineExceeded or LoomErrorCode.Stopped)
         {
@@ -154,6 +172,36 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     /// </summary>
     private DateTime? DeadlineOf(ClientCall call) =>
         settings.IsForCommand ? DateTime.UtcNow + call.Left + DeadlineMargin : null;
+
+    private static ulong ClusterOf(ClientHistory history, ServerConnection server) =>
+        history.Cluster != 0 ? history.Cluster : server.Hello.ClusterId;
+
+    private static Metadata HeadersOf(Metadata login, ClientHistory history, ServerConnection server)
+    {
+        Metadata headers = [.. login];
+        if (ClusterOf(history, server) is not 0 and var cluster)
+        {
+            headers.Add(CallMetadata.Cluster, cluster.ToString("x", CultureInfo.InvariantCulture));
+        }
+
+        if (history.Position is { } position)
+        {
+            headers.Add(CallMetadata.Position, position);
+        }
+
+        return headers;
+    }
+
+    /// <summary>A response of a history that the client has left must not pass for one of the next.</summary>
+    private static void Reach(ClientCall call, Metadata trailers)
+    {
+        call.History.Reach(trailers.GetValue(CallMetadata.Position));
+        if (call.History.HasEnded)
+        {
+            call.Doubt();
+            throw call.HistoryEnded();
+        }
+    }
 
     private static Exception GiveUp(ClientCall call, ServerConnection server, Task? response)
     {

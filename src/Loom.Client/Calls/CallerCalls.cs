@@ -3,6 +3,7 @@ using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Store;
+using Loom.Store.Model;
 
 namespace Loom.Client.Calls;
 
@@ -41,39 +42,47 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
             (server, _, options) => rpc(server, options)
         );
 
-    public ClientCall Begin(CallKind kind, CancellationToken token)
+    /// <summary>Without a history, the call belongs to the present one.</summary>
+    public ClientCall Begin(CallKind kind, CancellationToken token, StoreHistory? history = null)
     {
         ThrowIfDisposed();
-        return core.Runner.Begin(kind, token);
+        return core.Runner.Begin(kind, token, history: history as ClientHistory);
     }
 
-    public ValueTask<WriteResponse> WriteAsync(StoreWrite write, CancellationToken token)
-    {
-        ThrowIfDisposed();
-        return core.Settings.IsForCommand
-            ? WriteWithoutSessionAsync(write, token)
-            : core.Writes.WriteAsync(write, credentials, token);
-    }
+    public ValueTask<WriteResponse> WriteAsync(
+        StoreWrite write,
+        CancellationToken token,
+        StoreHistory? history = null
+    ) =>
+        core.Settings.IsForCommand
+            ? WriteWithoutSessionAsync(Begin(CallKind.PlainWrite, token, history), write)
+            : core.Writes.WriteAsync(Begin(CallKind.SessionWrite, token, history), write, credentials);
 
     public async ValueTask<ReadResponse> ReadAsync(
         ReadRequest request,
         ReadConsistency consistency,
-        CancellationToken token
+        CancellationToken token,
+        StoreHistory? history = null
     )
     {
         await core.Seen.WatchesBegun.WaitAsync(token).ConfigureAwait(false);
-        return await ReadNowAsync(request, consistency, token).ConfigureAwait(false);
+        return await ReadNowAsync(Begin(CallKind.Read, token, history), request, consistency).ConfigureAwait(false);
     }
 
     /// <summary>Asks for the revision after which a watch begins. Later reads and writes of the client wait for it.</summary>
-    public Task<Revision> BeginWatchAsync(CancellationToken token)
+    public Task<Revision> BeginWatchAsync(ClientHistory history, CancellationToken token)
     {
         Task<Revision> now = AskAsync();
-        core.Seen.HoldUntil(now);
+        history.Seen.HoldUntil(now);
         return now;
 
         async Task<Revision> AskAsync() =>
-            new((await ReadNowAsync(new(), ReadConsistency.Local, token).ConfigureAwait(false)).Revision);
+            new(
+                (
+                    await ReadNowAsync(Begin(CallKind.Read, token, history), new(), ReadConsistency.Local)
+                        .ConfigureAwait(false)
+                ).Revision
+            );
     }
 
     /// <summary>Notes the revision of a response of etcd's API.</summary>
@@ -94,26 +103,24 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
         }
     }
 
-    private async ValueTask<WriteResponse> WriteWithoutSessionAsync(StoreWrite write, CancellationToken token)
+    private async ValueTask<WriteResponse> WriteWithoutSessionAsync(ClientCall call, StoreWrite write)
     {
-        WriteResponse response = await CallAsync(
-                CallKind.PlainWrite,
-                new WriteRequest { Write = write },
-                static (server, sent, options) => server.Data.WriteAsync(sent, options),
-                token
+        WriteResponse response = await core
+            .Runner.RunAsync(call, credentials, new WriteRequest { Write = write }, static (server, sent, options) =>
+                server.Data.WriteAsync(sent, options)
             )
             .ConfigureAwait(false);
-        core.Seen.Raise(response.Revision);
+        call.History.Seen.Raise(response.Revision);
         return response;
     }
 
     private async ValueTask<ReadResponse> ReadNowAsync(
+        ClientCall call,
         ReadRequest request,
-        ReadConsistency consistency,
-        CancellationToken token
+        ReadConsistency consistency
     )
     {
-        request.MinRevision = Math.Max(core.Seen.Number, consistency.MinimumRevision.Number);
+        request.MinRevision = Math.Max(call.History.Seen.Number, consistency.MinimumRevision.Number);
         request.MaxAgeMicroseconds = (consistency.MaxAge?.Ticks ?? 0) / TimeSpan.TicksPerMicrosecond;
         request.Freshness = consistency switch
         {
@@ -122,14 +129,12 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
             { MaxAge: null } => Freshness.Local,
             _ => Freshness.Bounded,
         };
-        ReadResponse response = await CallAsync(
-                CallKind.Read,
-                request,
-                static (server, sent, options) => server.Data.ReadAsync(sent, options),
-                token
+        ReadResponse response = await core
+            .Runner.RunAsync(call, credentials, request, static (server, sent, options) =>
+                server.Data.ReadAsync(sent, options)
             )
             .ConfigureAwait(false);
-        core.Seen.Raise(response.Revision);
+        call.History.Seen.Raise(response.Revision);
         return response;
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Client.Connections;
 using Loom.Store;
 
 namespace Loom.Client.Calls;
@@ -20,11 +21,14 @@ internal enum CallKind
 }
 
 /// <summary>One call of the application with all its attempts: its time, and what is known of its outcome.</summary>
-internal sealed class ClientCall(CallKind kind, TimeSpan timeout, CancellationToken token)
+internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan timeout, CancellationToken token)
 {
     private readonly long began = Stopwatch.GetTimestamp();
 
     public CallKind Kind => kind;
+
+    /// <summary>No attempt goes to another one (H3).</summary>
+    public ClientHistory History => history;
 
     public CancellationToken Token => token;
 
@@ -42,7 +46,7 @@ internal sealed class ClientCall(CallKind kind, TimeSpan timeout, CancellationTo
     private bool IsWrite => kind is CallKind.SessionWrite or CallKind.PlainWrite;
 
     /// <summary>A call that this one needs first, within its time.</summary>
-    public ClientCall Step() => new(CallKind.Read, Left, token) { MayRetry = MayRetry };
+    public ClientCall Step() => new(CallKind.Read, history, Left, token) { MayRetry = MayRetry };
 
     /// <summary>The server may have got the request, and its response is lost.</summary>
     public void Doubt() => IsInDoubt |= IsWrite;
@@ -84,6 +88,11 @@ internal sealed class ClientCall(CallKind kind, TimeSpan timeout, CancellationTo
             throw Cancelled();
         }
 
+        if (history.HasEnded)
+        {
+            throw HistoryEnded();
+        }
+
         if (Left == TimeSpan.Zero)
         {
             throw TimedOut();
@@ -99,6 +108,14 @@ internal sealed class ClientCall(CallKind kind, TimeSpan timeout, CancellationTo
                 error
             )
             : error;
+
+    public LoomException HistoryEnded() =>
+        IsInDoubt
+            ? new OutcomeUnknownException(
+                LoomErrorCode.NewEpoch,
+                $"{history.Reason}. Outcome of this write: unknown. It is not sent again. Read the keys before you write again."
+            )
+            : history.Refusal();
 
     public OperationCanceledException Cancelled() =>
         new(
@@ -135,7 +152,7 @@ internal sealed class ClientCall(CallKind kind, TimeSpan timeout, CancellationTo
     /// again: in smaller parts, after a pause, or in another way.
     /// </summary>
     private static LoomErrorCode CodeInDoubt(LoomErrorCode last) =>
-        last is LoomErrorCode.NoQuorum or LoomErrorCode.Stopped or LoomErrorCode.Failed
+        last is LoomErrorCode.NoQuorum or LoomErrorCode.Stopped or LoomErrorCode.Failed or LoomErrorCode.NewEpoch
             ? last
             : LoomErrorCode.DeadlineExceeded;
 }

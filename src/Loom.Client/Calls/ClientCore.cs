@@ -15,7 +15,7 @@ internal sealed class ClientCore : IAsyncDisposable
         Time = new StoreTime(() => settings.Date);
         Servers = new ServerChoice(settings);
         Runner = new CallRunner(settings, Servers);
-        Writes = new SessionWrites(Runner, Seen);
+        Writes = new SessionWrites(Runner);
     }
 
     public ClientSettings Settings { get; }
@@ -26,7 +26,7 @@ internal sealed class ClientCore : IAsyncDisposable
 
     public CallRunner Runner { get; }
 
-    public SeenRevision Seen { get; } = new();
+    public SeenRevision Seen => Servers.History.Seen;
 
     public SessionWrites Writes { get; }
 

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Globalization;
 using Grpc.Core;
 using Loom.Client.Translation;
 using Loom.Store;
@@ -30,22 +29,6 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
     /// <summary>What each call carries. Null: <see cref="LogInAsync"/> must come first.</summary>
     public Metadata? Headers => Volatile.Read(ref headers);
 
-    public static Metadata HeadersOf(ulong cluster, string? token)
-    {
-        Metadata made = [];
-        if (cluster != 0)
-        {
-            made.Add(CallMetadata.Cluster, cluster.ToString("x", CultureInfo.InvariantCulture));
-        }
-
-        if (token is not null)
-        {
-            made.Add("token", token);
-        }
-
-        return made;
-    }
-
     public static ValueTask<Wire.AuthenticateResponse> AuthenticateAsync(
         CallRunner runner,
         ClientCall call,
@@ -71,17 +54,17 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         new(token, user, password) { AllowsLocalLogin = AllowsLocalLogin, borrowed = Headers?.GetValue("token") };
 
     /// <summary>One caller at a time logs in, because a password costs the server tens of milliseconds.</summary>
-    public async ValueTask<Metadata> LogInAsync(CallRunner runner, ClientCall call, ulong cluster)
+    public async ValueTask<Metadata> LogInAsync(CallRunner runner, ClientCall call)
     {
         string? known = token ?? borrowed;
         if (password is null || known is not null)
         {
-            return headers = HeadersOf(cluster, known);
+            return headers = HeadersOf(known);
         }
 
         if (call.Kind == CallKind.Renewal)
         {
-            return HeadersOf(cluster, null);
+            return HeadersOf(null);
         }
 
         await call.EnterAsync(loggingIn).ConfigureAwait(false);
@@ -90,7 +73,6 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
             return Headers
                 ?? (
                     headers = HeadersOf(
-                        cluster,
                         (
                             await AuthenticateAsync(runner, call.Step(), user!, password, AllowsLocalLogin)
                                 .ConfigureAwait(false)
@@ -100,11 +82,11 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.AuthNotEnabled)
         {
-            return headers = HeadersOf(cluster, null);
+            return headers = HeadersOf(null);
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.StateAwaited && AllowsLocalLogin)
         {
-            return HeadersOf(cluster, null);
+            return HeadersOf(null);
         }
         catch (LoomException refusal)
         {
@@ -138,7 +120,13 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         }
 
         borrowed = null;
-        Interlocked.CompareExchange(ref headers, null, used);
+        if (Headers is { } own && own.GetValue("token") == used.GetValue("token"))
+        {
+            Interlocked.CompareExchange(ref headers, null, own);
+        }
+
         return true;
     }
+
+    private static Metadata HeadersOf(string? token) => token is null ? [] : [new("token", token)];
 }

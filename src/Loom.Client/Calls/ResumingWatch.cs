@@ -11,6 +11,7 @@ namespace Loom.Client.Calls;
 /// <summary>
 /// One watch over any number of servers. Each message says through which revision the watch is complete, and the next
 /// stream goes on from there. So no event is missed or repeated. Without a server it waits, as a replica does.
+/// It ends with its history, because the same revisions may name other events in the next one (H3).
 /// </summary>
 /// <param name="core">The client.</param>
 /// <param name="caller">Who watches.</param>
@@ -21,6 +22,9 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
 
     private readonly CallRunner runner = core.Runner;
     private long next = request.StartRevision;
+
+    /// <summary>The history that its first revision is of.</summary>
+    public ClientHistory History { get; init; } = core.Servers.History;
 
     /// <summary>It refuses the compacted revision as its first, and a stream ends when its server has no leader.</summary>
     public bool IsStrict { get; init; }
@@ -46,6 +50,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
                 server,
                 IsStrict ? [.. headers, new("hasleader", "true")] : headers,
                 NextRequest(),
+                History,
                 token
             );
             while (await stream.NextAsync().ConfigureAwait(false) is { } news)
@@ -56,6 +61,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
             }
 
             token.ThrowIfCancellationRequested();
+            ThrowIfHistoryEnded();
             if (!caller.Renew(headers, stream.Error.Code) || ++logins > MaxLogins)
             {
                 await RecoverAsync(server, stream.Error, failures, token).ConfigureAwait(false);
@@ -74,6 +80,8 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     /// <summary>Removes the events that the reader has had. A message with nothing new becomes a bookmark.</summary>
     private void Take(WatchNews news)
     {
+        ThrowIfHistoryEnded();
+        History.Reach(news.Position);
         if (news.Compacted is { } end)
         {
             throw new WatchCompactedException((LoomErrorCode)end.Code, end.Message, new Revision(news.Revision));
@@ -90,21 +98,31 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         // A server that is behind may report progress that the reader has had already.
         news.Bookmark |= news.Revision < next - 1;
         next = Math.Max(next, news.Revision + 1);
-        core.Seen.Raise(Math.Min(news.Revision, news.CurrentRevision));
+        History.Seen.Raise(Math.Min(news.Revision, news.CurrentRevision));
+    }
+
+    private void ThrowIfHistoryEnded()
+    {
+        if (History.HasEnded)
+        {
+            throw History.WatchEnd();
+        }
     }
 
     private async ValueTask<(ServerConnection, Metadata)> ConnectAsync(CancellationToken token)
     {
         while (true)
         {
-            ClientCall call = runner.Begin(CallKind.Read, token);
+            ThrowIfHistoryEnded();
+            ClientCall call = runner.Begin(CallKind.Read, token, history: History);
             try
             {
                 return await runner.PrepareAsync(call, caller).ConfigureAwait(false);
             }
-            catch (LoomException exception) when (exception.IsTransient)
+            catch (LoomException exception)
+                when (exception.IsTransient && !(IsStrict && exception.Code == LoomErrorCode.OtherCluster))
             {
-                // An overloaded server refuses a login at once.
+                // An overloaded server refuses a login at once. Another cluster may still give way to the restored one.
                 await Task.Delay(TimeSpan.FromMilliseconds(100), token).ConfigureAwait(false);
             }
         }
@@ -120,8 +138,12 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         try
         {
             await runner
-                .RecoverAsync(runner.Begin(CallKind.Read, token), server, error, failures)
+                .RecoverAsync(runner.Begin(CallKind.Read, token, history: History), server, error, failures)
                 .ConfigureAwait(false);
+        }
+        catch (LoomException) when (History.HasEnded)
+        {
+            throw History.WatchEnd();
         }
         catch (LoomException) when (AttemptFailure.MayPass(error))
         {
@@ -134,12 +156,14 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         ServerConnection server,
         Metadata headers,
         Wire.WatchCreateRequest request,
+        ClientHistory history,
         CancellationToken token
     ) : IDisposable
     {
         private readonly CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(
             token,
-            server.Left
+            server.Left,
+            history.Ended
         );
         private AsyncServerStreamingCall<WatchNews>? call;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
 using Loom.Store;
@@ -17,7 +18,7 @@ namespace Loom.Client.Calls;
     "CA1001",
     Justification = "Nothing asks the semaphore for a wait handle, so it holds nothing."
 )]
-internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
+internal sealed class SessionWrites(CallRunner runner)
 {
     /// <summary>Beyond so many writes under way, the next is refused with Overloaded.</summary>
     public const int MaxWrites = 16 * 1024;
@@ -35,7 +36,7 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
 
     /// <summary>The response has a result.</summary>
     /// <exception cref="LoomException">Its outcome covers all attempts.</exception>
-    public async ValueTask<WriteResponse> WriteAsync(StoreWrite write, Credentials caller, CancellationToken token)
+    public async ValueTask<WriteResponse> WriteAsync(ClientCall call, StoreWrite write, Credentials caller)
     {
         try
         {
@@ -47,9 +48,8 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
                 );
             }
 
-            ClientCall call = runner.Begin(CallKind.SessionWrite, token);
             using KeyOrder.Turn turn = order.Join(ClientTranslation.WrittenBy(write));
-            if (seen.WatchesBegun is { IsCompleted: false } watches)
+            if (call.History.Seen.WatchesBegun is { IsCompleted: false } watches)
             {
                 await call.WaitAsync(watches).ConfigureAwait(false);
             }
@@ -72,7 +72,7 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
     {
         for (int numbers = 1; ; numbers++)
         {
-            Session session = Volatile.Read(ref current) ?? await OpenAsync(call, caller).ConfigureAwait(false);
+            Session session = SessionOf(call) ?? await OpenAsync(call, caller).ConfigureAwait(false);
             (long sequence, long floor) = await window.TakeAsync(call).ConfigureAwait(false);
             WriteRequest request = new()
             {
@@ -113,7 +113,7 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
             }
 
             call.IsInDoubt = false;
-            seen.Raise(response.Revision);
+            call.History.Seen.Raise(response.Revision);
             if (response.Refusal is not { } refusal)
             {
                 return response;
@@ -137,7 +137,7 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
         await call.EnterAsync(opening).ConfigureAwait(false);
         try
         {
-            if (Volatile.Read(ref current) is { } opened)
+            if (SessionOf(call) is { } opened)
             {
                 return opened;
             }
@@ -151,7 +151,7 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
                     server.Data.OpenSessionAsync(sent, options)
                 )
                 .ConfigureAwait(false);
-            return current = new Session(response.Session, request.Secret);
+            return current = new Session(response.Session, request.Secret, call.History);
         }
         finally
         {
@@ -159,5 +159,9 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
         }
     }
 
-    private sealed record Session(long Id, ByteString Secret);
+    /// <summary>Disks that went back may hold the session without its last writes. So each history has its own.</summary>
+    private Session? SessionOf(ClientCall call) =>
+        Volatile.Read(ref current) is { } session && session.History == call.History ? session : null;
+
+    private sealed record Session(long Id, ByteString Secret, ClientHistory History);
 }

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Loom.Client.Options;
 using Loom.Platform;
 using Loom.Store;
@@ -22,6 +23,8 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private volatile ServerConnection? current;
     private volatile LoomException? failure;
     private volatile TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ClientHistory history = new();
+    private ByteString ancestry = ByteString.Empty;
     private CancellationTokenSource? step;
     private Task? running;
     private TimeSpan pause = FirstPause;
@@ -33,8 +36,11 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     /// <summary>Completes at the next change of any property here.</summary>
     public Task Changed => changed.Task;
 
-    /// <summary>The cluster of the first server; 0 before. Revisions, leases and sessions mean nothing in another.</summary>
+    /// <summary>The cluster of the server; 0 before the first. Revisions, leases and sessions mean nothing in another.</summary>
     public ulong Cluster => current?.Hello.ClusterId ?? 0;
+
+    /// <summary>It has ended before <see cref="Server"/> is one of the next history.</summary>
+    public ClientHistory History => history;
 
     /// <inheritdoc cref="ServerSearch.Failure"/>
     public LoomException? Failure => failure;
@@ -49,6 +55,34 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
             using AsyncFlowControl? flow = ExecutionContext.IsFlowSuppressed() ? null : ExecutionContext.SuppressFlow();
             running ??= Task.Run(RunAsync);
         }
+    }
+
+    /// <summary>Ends a history and begins the next one, unless another call was first (H3).</summary>
+    /// <param name="old">The history that ends.</param>
+    /// <param name="cluster">The cluster of the next one.</param>
+    /// <param name="position">Where that one is, if a server has told it. No server of the old history has this position.</param>
+    /// <param name="why">A sentence without its point.</param>
+    public void Leave(ClientHistory old, ulong cluster, string? position, string why)
+    {
+        ClientHistory next = new(old.Number + 1, cluster);
+        next.Reach(position);
+        lock (gate)
+        {
+            if (history != old)
+            {
+                return;
+            }
+
+            old.End(why);
+            history = next;
+        }
+
+        settings.Log.LogWarning(
+            ClientEvents.NewHistory,
+            "{Reason}. The client follows it. Its watches, locks and claims end",
+            why
+        );
+        Announce();
     }
 
     public async ValueTask DisposeAsync()
@@ -87,7 +121,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         homePause = TimeSpan.FromTicks(Math.Clamp(2 * homePause.Ticks, HomePause.Ticks, LongestHomePause.Ticks));
         known.Learn(current!.Members);
         Uri[] near = [.. known.InOrder(current.Url).Where(url => !known.IsAway(url))];
-        ServerSearch search = new(settings, Cluster, current.Address, settings.Datacenter);
+        using ServerSearch search = new(settings, Cluster, current.Address, settings.Datacenter);
         if (await search.RunAsync(near, news).ConfigureAwait(false) is { } home)
         {
             Adopt(home, "it is in the client's datacenter");
@@ -98,8 +132,22 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     {
         ServerConnection? old = current;
         known.Learn(old?.Members ?? []);
-        ServerSearch search = new(settings, Cluster, old?.Address, null);
+        ancestry = old?.Hello.Ancestry is { IsEmpty: false } told ? told : ancestry;
+
+        // A command means the cluster at which it began.
+        using ServerSearch search = new(settings, Cluster, old?.Address, null)
+        {
+            Ancestry = settings.IsForCommand ? ByteString.Empty : ancestry,
+            IsUnbound = !settings.IsForCommand && history is { Number: 0, Position: null },
+        };
         ServerConnection? found = await search.RunAsync(known.InOrder(old?.Url), news).ConfigureAwait(false);
+        if (!news.IsCancellationRequested && !IsServing(found) && !IsServing(old) && search.TakeSuccessor() is { } next)
+        {
+            found?.Dispose();
+            Follow(next);
+            return;
+        }
+
         if (found is not null && (old is null || found.Health > old.Health))
         {
             homePause = old is null ? TimeSpan.Zero : HomePause;
@@ -117,9 +165,27 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         pause = 2 * pause < LongestPause ? 2 * pause : LongestPause;
     }
 
+    private static bool IsServing(ServerConnection? server) => server?.Health >= ServerHealth.Slow;
+
+    /// <summary>H2. No server of the client's own cluster serves, and this one's cluster takes its place.</summary>
+    private void Follow(ServerConnection next)
+    {
+        ulong cluster = next.Hello.ClusterId;
+        string why = next.Hello.Continues
+            ? $"The cluster {Cluster:x} was restored or recovered, and {cluster:x} takes its place"
+            : $"The cluster {Cluster:x} has never served this client, and {cluster:x} takes its place";
+        while (history.Cluster != cluster)
+        {
+            Leave(history, cluster, null, why);
+        }
+
+        homePause = TimeSpan.Zero;
+        Adopt(next, "its cluster takes the place of the client's");
+    }
+
     private void Report(LoomException why)
     {
-        if (failure is null)
+        if (failure is null || (failure.Code != why.Code && why.Code == LoomErrorCode.OtherCluster))
         {
             settings.Log.LogWarning(ClientEvents.NoServer, "{Reason}", why.Message);
         }
@@ -133,6 +199,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         ServerConnection? old = current;
         server.FollowDate(OnDate);
         (failure, current) = (null, server);
+        ancestry = server.Hello.Ancestry.IsEmpty ? ancestry : server.Hello.Ancestry;
         server.Follow(OnHealthChanged, closed.Token);
         old?.Leave();
         Announce();

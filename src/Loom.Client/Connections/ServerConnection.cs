@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Options;
@@ -99,9 +100,10 @@ internal sealed class ServerConnection : IDisposable
     /// <summary>Fires when the client has left this server. Streams then move to the next one.</summary>
     public CancellationToken Left => left.Token;
 
-    /// <summary>The first ping.</summary>
+    /// <summary>The first ping. With the client's ancestry, the server says whether its cluster continues that one.</summary>
     /// <exception cref="RpcException">It has failed.</exception>
-    public async Task GreetAsync(CancellationToken token) => Take(await HelloAsync(token).ConfigureAwait(false));
+    public async Task GreetAsync(ByteString ancestry, CancellationToken token) =>
+        Take(await HelloAsync(ancestry, token).ConfigureAwait(false));
 
     /// <summary>Begins to follow the health.</summary>
     /// <param name="onChange">Is called on any thread, and must only signal.</param>
@@ -164,10 +166,13 @@ internal sealed class ServerConnection : IDisposable
         channel.Dispose();
     }
 
-    private async Task<HelloResponse> HelloAsync(CancellationToken token)
+    private async Task<HelloResponse> HelloAsync(ByteString ancestry, CancellationToken token)
     {
         long askedAt = MonotonicClock.Nanoseconds;
-        using AsyncUnaryCall<HelloResponse> call = Data.HelloAsync(new HelloRequest(), cancellationToken: token);
+        using AsyncUnaryCall<HelloResponse> call = Data.HelloAsync(
+            new HelloRequest { Ancestry = ancestry },
+            cancellationToken: token
+        );
         try
         {
             HelloResponse hello = await call.ResponseAsync.ConfigureAwait(false);
@@ -195,7 +200,7 @@ internal sealed class ServerConnection : IDisposable
         try
         {
             // Without a deadline: the ticks tell of silence, and the end of the channel ends the call.
-            hello = await HelloAsync(CancellationToken.None).ConfigureAwait(false);
+            hello = await HelloAsync(ByteString.Empty, CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is RpcException or ObjectDisposedException) { }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Options;
 using Loom.Platform.Tls;
@@ -17,6 +18,7 @@ namespace Loom.Client.Connections;
 /// <param name="last">The address to try last, among those of its name.</param>
 /// <param name="datacenter">Only a ready server in this datacenter counts. Null: any server does.</param>
 internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPoint? last, string? datacenter)
+    : IDisposable
 {
     private const string PeerPortHint = " If that is a peer port, name the client port instead, by default 2379.";
 
@@ -33,6 +35,14 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
     private readonly TimeSpan greetingTimeout =
         settings.IsForCommand && last is null ? settings.RequestTimeout : GreetingTimeout;
 
+    private ServerConnection? successor;
+
+    /// <summary>Of the client's cluster. Empty: no other cluster can continue it.</summary>
+    public ByteString Ancestry { get; init; } = ByteString.Empty;
+
+    /// <summary>No server has served the client yet, so any cluster that is ready may take the place of its first.</summary>
+    public bool IsUnbound { get; init; }
+
     /// <summary>
     /// Why no server was found. NoQuorum: that may pass. Another code: each address has responded, and waiting will not help.
     /// Its inner exception is that of the first address that failed.
@@ -44,6 +54,11 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
             WriteOutcome.NotApplied,
             failures.FirstOrDefault().Cause
         );
+
+    /// <summary>A ready server of a cluster that continues the client's, or null. The caller owns it (H2).</summary>
+    public ServerConnection? TakeSuccessor() => Interlocked.Exchange(ref successor, null);
+
+    public void Dispose() => TakeSuccessor()?.Dispose();
 
     /// <summary>Null: there is none, or the search was cancelled. It throws nothing.</summary>
     public Task<ServerConnection?> RunAsync(IReadOnlyList<Uri> urls, CancellationToken token) =>
@@ -133,7 +148,13 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
             {
                 MayBeEtcd = settings.IsForCommand,
             };
-            await server.GreetAsync(timeout.Token).ConfigureAwait(false);
+            await server.GreetAsync(Ancestry, timeout.Token).ConfigureAwait(false);
+            if (Succeeds(server.Hello) && Interlocked.CompareExchange(ref successor, server, null) is null)
+            {
+                // The search goes on: a ready server of the client's own cluster comes first.
+                return null;
+            }
+
             if (Fits(server))
             {
                 return server;
@@ -168,6 +189,9 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
             ? status.DebugException?.GetBaseException().Message ?? status.Detail
             : exception.Message;
 
+    private bool Succeeds(Protos.HelloResponse hello) =>
+        hello.Ready && cluster != 0 && hello.ClusterId != cluster && (hello.Continues || IsUnbound);
+
     private bool Fits(ServerConnection server)
     {
         if (server.Hello.ClusterId == 0 && (cluster != 0 || !settings.IsForCommand))
@@ -178,11 +202,13 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
 
         if (cluster != 0 && server.Hello.ClusterId != cluster)
         {
-            Fail(
-                server.Url,
-                "is in another cluster than the client's first server. After a restore or a recovery, restart the client.",
-                LoomErrorCode.Failed
-            );
+            (string why, LoomErrorCode code) = server.Hello switch
+            {
+                { Continues: true } => ("is in the restored cluster, and is not ready yet.", LoomErrorCode.NoQuorum),
+                { WhyNot: { Length: > 0 } reason } => ($"is in another cluster: {reason}.", LoomErrorCode.OtherCluster),
+                _ => ("is in another cluster than the client's first server.", LoomErrorCode.OtherCluster),
+            };
+            Fail(server.Url, why, code);
             return false;
         }
 

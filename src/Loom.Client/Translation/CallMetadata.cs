@@ -12,6 +12,9 @@ internal static class CallMetadata
     /// <summary>The id of the cluster that the caller means, in hexadecimal.</summary>
     public const string Cluster = "loom-cluster";
 
+    /// <summary>The newest entry that the caller has seen, or that a response covers (H1).</summary>
+    public const string Position = "loom-position";
+
     /// <summary>A change of a password fails for a user without one. Otherwise it succeeds and sets none, as in etcd.</summary>
     public const string RequirePassword = "loom-require-password";
 

@@ -21,6 +21,9 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     private readonly CancellationTokenSource stop = new();
     private Task? following;
 
+    // Of the last read of all keys.
+    private volatile StoreHistory? history;
+
     /// <exception cref="LoomException">It cannot be read; the provider waits for the next call.</exception>
     public async ValueTask AttachAsync(ILoomStore opened)
     {
@@ -104,7 +107,8 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     {
         try
         {
-            await foreach (WatchBatch batch in known.WatchAsync(range, from.Next, stopped).ConfigureAwait(false))
+            WatchQuery changes = new(range) { From = from.Next, History = history };
+            await foreach (WatchBatch batch in known.WatchAsync(changes, stopped).ConfigureAwait(false))
             {
                 Take(batch.Events);
             }
@@ -140,6 +144,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     {
         try
         {
+            history = known.History();
             return known is ILoomLocalStore local
                 ? local.Range(range)
                 : await known.RangeAsync(range, ReadConsistency.Local).ConfigureAwait(false);

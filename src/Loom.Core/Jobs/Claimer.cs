@@ -85,7 +85,10 @@ internal sealed class Claimer(WorkerParts worker)
         RenewedLease lease
     )
     {
-        (string name, long epoch) = self ??= Self.Of(await store.GetInfoAsync().ConfigureAwait(false), worker.Options);
+        (string name, long epoch, _) = self =
+            self is { } known && known.History == lease.History
+                ? known
+                : Self.Of(await store.GetInfoAsync().ConfigureAwait(false), worker.Options, lease.History);
         jobs = jobs.ConvertAll(one => (one.Job, one.Record.Begun(name)));
 
         // Tells this try's claims from every other, also from an earlier one of the same worker.
@@ -99,7 +102,10 @@ internal sealed class Claimer(WorkerParts worker)
                     : (Operation[])[new PutOperation(keys.Limit, default) { IgnoreValue = true }],
             ],
             []
-        );
+        )
+        {
+            History = lease.History,
+        };
         (TransactionResult result, bool inDoubt) = await IdempotentRetry
             .RunAsync(() => store.TransactAsync(claims), lease, CancellationToken.None)
             .ConfigureAwait(false);
@@ -186,13 +192,14 @@ internal sealed class Claimer(WorkerParts worker)
     private Compare[] Free(OpenJob job) =>
         [ModRevision(keys.Open[job.Id]) == job.ModRevision, Missing(keys.Claim[job.Id])];
 
-    /// <summary>Read at the first claim: a member without a state knows neither.</summary>
-    private sealed record Self(string Name, long Epoch)
+    /// <summary>Read at the first claim of each history: a member without a state knows neither.</summary>
+    private sealed record Self(string Name, long Epoch, Model.StoreHistory History)
     {
-        public static Self Of(StoreInfo info, JobWorkerOptions options) =>
+        public static Self Of(StoreInfo info, JobWorkerOptions options, Model.StoreHistory history) =>
             new(
                 options.Name ?? (info.MemberName is { } name ? $"{name}@{info.Datacenter}" : Environment.MachineName),
-                info.Epoch
+                info.Epoch,
+                history
             );
     }
 }

@@ -68,7 +68,10 @@ internal sealed class CompletionBatcher(ILoomStore store, int senders)
                 return;
             }
 
-            Transaction whole = new([], [.. batch.Select(one => new NestedOperation(one.Transaction))], []);
+            Transaction whole = new([], [.. batch.Select(one => new NestedOperation(one.Transaction))], [])
+            {
+                History = batch.Select(one => one.Transaction.History).MinBy(history => history?.Number),
+            };
             TransactionResult result = await store.TransactAsync(whole).ConfigureAwait(false);
 
             // The results of nested transactions do not survive a retry (P2). Each caller finds out by itself (J2).

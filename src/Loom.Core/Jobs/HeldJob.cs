@@ -24,7 +24,7 @@ internal sealed class HeldJob : IAsyncDisposable
         Id = id;
         Record = record;
         fence = new Fence(token);
-        Fenced = new FencedStore(worker.Store, token, knowsEpoch: true, NoteGone);
+        Fenced = new FencedStore(worker.Store, token, lease.History, NoteGone);
         leaseLost = lease.Lost.UnsafeRegister(static held => ((HeldJob)held!).NoteGone(), this);
         worker.View.Hold(id, token.Revision.Number, NoteGone);
     }
@@ -205,7 +205,7 @@ internal sealed class HeldJob : IAsyncDisposable
 
     private async ValueTask<TransactionResult> LeaveAsync(Operation[] writes, CancellationToken token)
     {
-        Transaction leave = new([fence.Stands], writes, []);
+        Transaction leave = Guarded(writes);
         (TransactionResult result, bool inDoubt) = await IdempotentRetry
             .RunAsync(() => worker.Store.TransactAsync(leave, null, token), lease, token)
             .ConfigureAwait(false);
@@ -279,11 +279,11 @@ internal sealed class HeldJob : IAsyncDisposable
                 .ConfigureAwait(false);
         }
 
-        TransactionResult result = await worker
-            .Completions.RunAsync(new([fence.Stands], writes, []))
-            .ConfigureAwait(false);
+        TransactionResult result = await worker.Completions.RunAsync(Guarded(writes)).ConfigureAwait(false);
         return result.Succeeded ? result : throw FenceErrors.FenceLost(fence.Token);
     }
+
+    private Transaction Guarded(Operation[] writes) => new([fence.Stands], writes, []) { History = lease.History };
 
     private void NoteGone()
     {

@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using Loom.Store.Model;
 using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
 namespace Loom.Store.Jobs;
@@ -13,6 +14,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue, IReadOnlyColle
     private readonly Lock gate = new();
     private readonly Dictionary<string, (long Revision, Action Ended)> held = [];
     private QueueMirror mirror = new(queue.Keys, kinds);
+    private StoreHistory history = StoreHistory.Endless;
     private DateTimeOffset? firstTimer;
     private volatile bool isStalled;
     private ExceptionDispatchInfo? failure;
@@ -90,7 +92,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue, IReadOnlyColle
         Volatile.Read(ref failure)?.Throw();
         lock (gate)
         {
-            (most, nextDue) = (Math.Min(most, mirror.Free), null);
+            (most, nextDue) = (history.HasEnded ? 0 : Math.Min(most, mirror.Free), null);
             return new(most > 0 ? mirror.Jobs.Take(now, most, skip, isIdle, out nextDue) : [], mirror.LimitRevision);
         }
     }
@@ -136,7 +138,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue, IReadOnlyColle
         Volatile.Read(ref failure)?.Throw();
         lock (gate)
         {
-            return [.. mirror.Schedules.Values];
+            return history.HasEnded ? [] : [.. mirror.Schedules.Values];
         }
     }
 
@@ -172,7 +174,8 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue, IReadOnlyColle
         try
         {
             Revision loaded = await LoadAsync(stop).ConfigureAwait(false);
-            await foreach (WatchBatch batch in store.WatchAsync(keys.Live.All, loaded.Next, stop).ConfigureAwait(false))
+            WatchQuery changes = new(keys.Live.All) { From = loaded.Next, History = history };
+            await foreach (WatchBatch batch in store.WatchAsync(changes, stop).ConfigureAwait(false))
             {
                 Apply(batch);
             }
@@ -186,6 +189,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue, IReadOnlyColle
 
     private async Task<Revision> LoadAsync(CancellationToken stop)
     {
+        StoreHistory current = store.History();
         QueueMirror fresh = new(keys, kinds);
         foreach (JobKeys.Family family in (JobKeys.Family[])[keys.Control, keys.Claim, keys.Open, keys.Schedule])
         {
@@ -205,7 +209,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue, IReadOnlyColle
 
         lock (gate)
         {
-            (mirror, firstTimer, isStalled) = (fresh, DateTimeOffset.MinValue, false);
+            (mirror, history, firstTimer, isStalled) = (fresh, current, DateTimeOffset.MinValue, false);
             held.Keys.ToList().ForEach(CheckHeld);
             JobsChanged.TryAdvance();
             UpkeepChanged.TryAdvance();

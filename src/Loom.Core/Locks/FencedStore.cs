@@ -1,4 +1,5 @@
 using Loom.Store.Locks;
+using Loom.Store.Model;
 
 namespace Loom.Store;
 
@@ -20,21 +21,23 @@ public sealed class FencedStore : ILoomKeys
     private readonly ILoomStore store;
     private readonly Fence fence;
     private readonly Action? lost;
-    private bool knowsEpoch;
+
+    // In which the claim was made. Null: the token is from elsewhere, and no write has checked it yet.
+    private volatile StoreHistory? history;
 
     /// <summary>
     /// Writes under a token, which may have come from another process: a holder may let others work under its claim.
     /// </summary>
     public FencedStore(ILoomStore store, FencingToken token)
-        : this(store, token, knowsEpoch: false, lost: null) { }
+        : this(store, token, history: null, lost: null) { }
 
-    internal FencedStore(ILoomStore store, FencingToken token, bool knowsEpoch, Action? lost)
+    internal FencedStore(ILoomStore store, FencingToken token, StoreHistory? history, Action? lost)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(token);
         this.store = store;
         this.lost = lost;
-        this.knowsEpoch = knowsEpoch;
+        this.history = history;
         fence = new Fence(token);
     }
 
@@ -110,9 +113,8 @@ public sealed class FencedStore : ILoomKeys
     {
         ArgumentNullException.ThrowIfNull(transaction);
         RequireOutsideQueue(new NestedOperation(transaction));
-        await RequireEpochAsync(cancellationToken).ConfigureAwait(false);
-        TransactionResult result = await store
-            .TransactAsync(fence.Around(transaction), readOnlyConsistency, cancellationToken)
+        Transaction fenced = fence.Around(transaction) with { History = transaction.History };
+        TransactionResult result = await SendAsync(fenced, readOnlyConsistency, cancellationToken)
             .ConfigureAwait(false);
         if (result is { Succeeded: false, Deduplicated: true })
         {
@@ -139,9 +141,11 @@ public sealed class FencedStore : ILoomKeys
     private async ValueTask<TransactionResult> WriteAsync(Operation operation, CancellationToken cancellationToken)
     {
         RequireOutsideQueue(operation);
-        await RequireEpochAsync(cancellationToken).ConfigureAwait(false);
-        TransactionResult result = await store
-            .TransactAsync(new Transaction([fence.Stands], [operation], []), null, cancellationToken)
+        TransactionResult result = await SendAsync(
+                new Transaction([fence.Stands], [operation], []),
+                null,
+                cancellationToken
+            )
             .ConfigureAwait(false);
         return result.Succeeded ? result : throw Lost();
     }
@@ -170,7 +174,7 @@ public sealed class FencedStore : ILoomKeys
             throw FenceErrors.BranchUnread(fence.Token, exception);
         }
 
-        if (claim?.CreateRevision == fence.Token.Revision)
+        if (!history!.HasEnded && claim?.CreateRevision == fence.Token.Revision)
         {
             return result;
         }
@@ -178,25 +182,36 @@ public sealed class FencedStore : ILoomKeys
         throw Fence.Writes(transaction.Failure) ? FenceErrors.BranchUnknown(fence.Token) : Lost();
     }
 
-    /// <summary>
-    /// A claim that a backup carried into another life of the state stands there, and means nothing. An epoch never
-    /// changes while a store is open; a member without a state does not know it yet.
-    /// </summary>
-    private async ValueTask RequireEpochAsync(CancellationToken cancellationToken)
+    /// <summary>A claim that a restore has carried into another history stands there, and means nothing (H3).</summary>
+    private async ValueTask<TransactionResult> SendAsync(
+        Transaction fenced,
+        ReadConsistency? consistency,
+        CancellationToken cancellationToken
+    )
     {
-        if (Volatile.Read(ref knowsEpoch))
+        StoreHistory own = history ??= await RequireEpochAsync(cancellationToken).ConfigureAwait(false);
+        try
         {
-            return;
+            fenced.History?.ThrowIfEnded();
+            return await store
+                .TransactAsync(fenced with { History = own }, consistency, cancellationToken)
+                .ConfigureAwait(false);
         }
+        catch (LoomException refusal)
+            when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied } && own.HasEnded)
+        {
+            lost?.Invoke();
+            throw FenceErrors.OtherHistory(fence.Token, own.Reason!);
+        }
+    }
 
+    /// <summary>A member without a state does not know its epoch yet, so a barrier comes first.</summary>
+    private async ValueTask<StoreHistory> RequireEpochAsync(CancellationToken cancellationToken)
+    {
+        StoreHistory now = store.History();
         await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
         long epoch = (await store.GetInfoAsync(cancellationToken).ConfigureAwait(false)).Epoch;
-        if (epoch != fence.Token.Epoch)
-        {
-            throw FenceErrors.OtherEpoch(fence.Token, epoch);
-        }
-
-        Volatile.Write(ref knowsEpoch, true);
+        return epoch == fence.Token.Epoch ? now : throw FenceErrors.OtherEpoch(fence.Token, epoch);
     }
 
     private void RequireOutsideQueue(Operation operation)

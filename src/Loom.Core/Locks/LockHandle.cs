@@ -39,7 +39,7 @@ public sealed class LockHandle : IAsyncDisposable
         Name = name;
         WonAt = since;
         Token = new FencingToken(epoch, claim.CreateRevision, claim.Key);
-        Store = new FencedStore(store, Token, knowsEpoch: true, lost: OnRefused)
+        Store = new FencedStore(store, Token, lease.History, lost: OnRefused)
         {
             Queue = Encoding.UTF8.GetBytes(name + "/"),
         };
@@ -112,8 +112,14 @@ public sealed class LockHandle : IAsyncDisposable
     {
         try
         {
-            while (await LockQueue.DeletionAsync(store, claim.Key, since, stopped).ConfigureAwait(false) is not null)
+            while (await LockQueue.DeletionAsync(store, claim.Key, since, stopped).ConfigureAwait(false) is { } end)
             {
+                if (end.Code == LoomErrorCode.NewEpoch)
+                {
+                    await LoseAsync(lease.History.Reason ?? end.Text).ConfigureAwait(false);
+                    return;
+                }
+
                 // The history is gone: what matters is whether the key is still there.
                 await Task.Delay(WatchPause, stopped).ConfigureAwait(false);
                 RangeResult range = await store
@@ -150,6 +156,6 @@ public sealed class LockHandle : IAsyncDisposable
     {
         // This runs on the caller's thread, and the caller has its exception. So it does not wait for the callbacks of
         // Lost.
-        _ = lease.LoseAsync("a write under it was refused").AsTask();
+        _ = lease.LoseAsync(lease.History.Reason ?? "a write under it was refused").AsTask();
     }
 }

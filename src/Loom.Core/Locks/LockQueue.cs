@@ -172,6 +172,7 @@ internal sealed class LockQueue
         LeaderSeen? last = null;
         while (true)
         {
+            StoreHistory history = store.History();
             RangeResult range = await store
                 .RangeAsync(First, ReadConsistency.Linearizable, cancellationToken)
                 .ConfigureAwait(false);
@@ -185,6 +186,7 @@ internal sealed class LockQueue
             WatchQuery query = new(seen is null ? KeyRange.Prefix(prefix) : KeyRange.Single(seen.Leader.Key))
             {
                 From = range.Revision.Next,
+                History = history,
             };
             bool goesOn = true;
             await using IAsyncEnumerator<WatchBatch> watch = store
@@ -203,6 +205,9 @@ internal sealed class LockQueue
                     yield return last = new LeaderSeen(change.Pair, watch.Current.Current);
                 }
             }
+
+            // The same revision may name another claim now.
+            last = history.HasEnded ? null : last;
         }
     }
 

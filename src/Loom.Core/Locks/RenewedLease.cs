@@ -32,6 +32,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     private readonly CancellationTokenSource stop = new();
     private readonly TimeSpan interval;
     private Task renewing = Task.CompletedTask;
+    private CancellationTokenRegistration historyEnd;
     private long trustedFrom;
     private TimeSpan trustedFor;
     private string? reason;
@@ -49,6 +50,9 @@ internal sealed class RenewedLease : IAsyncDisposable
     }
 
     public long Id { get; }
+
+    /// <summary>The history that granted it. A restore may bring the lease back, but its holder must begin anew (H3).</summary>
+    public StoreHistory History { get; private set; } = StoreHistory.Endless;
 
     /// <summary>Cancelled when the lease is lost, or given up.</summary>
     public CancellationToken Lost { get; }
@@ -87,7 +91,9 @@ internal sealed class RenewedLease : IAsyncDisposable
         {
             lock (gate)
             {
-                return !Lost.IsCancellationRequested && time.GetElapsedTime(trustedFrom) < trustedFor;
+                return !Lost.IsCancellationRequested
+                    && !History.HasEnded
+                    && time.GetElapsedTime(trustedFrom) < trustedFor;
             }
         }
     }
@@ -126,6 +132,10 @@ internal sealed class RenewedLease : IAsyncDisposable
                 .RunAsync(() => lease.GrantAsync(timeToLive, cancellationToken), cancellationToken)
                 .ConfigureAwait(false);
             lease.Confirm(sent, granted);
+            lease.historyEnd = lease.History.Ended.UnsafeRegister(
+                static own => _ = ((RenewedLease)own!).LoseAsync(((RenewedLease)own).History.Reason!).AsTask(),
+                lease
+            );
             lease.renewing = lease.RenewAsync(lease.stop.Token);
             return lease;
         }
@@ -158,6 +168,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
+        _ = historyEnd.Unregister();
         await lost.CancelAsync().ConfigureAwait(false);
         await stop.CancelAsync().ConfigureAwait(false);
         brake?.Dispose();
@@ -192,6 +203,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     private async ValueTask<TimeSpan> GrantAsync(TimeSpan timeToLive, CancellationToken cancellationToken)
     {
         brake?.StopAfter(TimeSpan.Zero);
+        History = store.History();
         try
         {
             return (await store.Leases.GrantAsync(timeToLive, Id, cancellationToken).ConfigureAwait(false)).TimeToLive;

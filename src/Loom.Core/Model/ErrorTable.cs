@@ -209,14 +209,20 @@ internal static class ErrorTable
         new(
             LoomErrorCode.NewEpoch,
             "new epoch",
-            "The cluster was restored from a backup. Revisions from before the restore mean nothing now.",
-            "Read the keys again, then watch from the revision after that of the response."
+            "The cluster was restored or recovered, or its members went back to older copies of their disks. Writes may be lost, and revisions from before mean nothing now.",
+            "Read the keys again, then watch from the revision after that of the response. Observers and clients need no restart."
         ),
         new(
             LoomErrorCode.WatchLost,
             "watch lost",
             "The data of this member differed from that of the majority, so its watches may have delivered wrong events.",
             "Read the keys again on another member, then watch there from the revision after that of the response."
+        ),
+        new(
+            LoomErrorCode.OtherCluster,
+            "other cluster",
+            "The client's servers are now in another cluster, which was not restored from the client's. It may be empty.",
+            "Restore the client's cluster: docs/operate/restore.md. The client then goes on by itself. If the other cluster is the right one, restart the client."
         ),
         .. AuthErrorTable.All,
         new(

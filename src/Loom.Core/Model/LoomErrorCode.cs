@@ -180,8 +180,8 @@ public enum LoomErrorCode
     TooMuchAuth = 1069,
 
     /// <summary>
-    /// The state was taken up again from a backup: revisions that another epoch named are not of this history. A watch
-    /// ends so.
+    /// The cluster was restored or recovered, or its disks went back. Revisions from before are not of this history.
+    /// Watches and the calls that were under way end so.
     /// </summary>
     NewEpoch = 1040,
 
@@ -189,6 +189,9 @@ public enum LoomErrorCode
     /// What a watch delivered may have been wrong: this member's state was found to differ from that of the majority.
     /// </summary>
     WatchLost = 1041,
+
+    /// <summary>The client's servers are in a cluster that does not continue the client's. Nothing was sent to it.</summary>
+    OtherCluster = 1042,
 
     /// <summary>
     /// A write under a fence was refused: the claim of its holder does not stand any more. Nothing was applied.

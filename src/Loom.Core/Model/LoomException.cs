@@ -38,7 +38,11 @@ public class LoomException : Exception
             or LoomErrorCode.Overloaded
             or LoomErrorCode.NoQuorum
             or LoomErrorCode.DeadlineExceeded
-            or LoomErrorCode.StateAwaited => true,
+            or LoomErrorCode.StateAwaited
+            or LoomErrorCode.OtherCluster => true,
+
+            // A watch that begins again at the same revision would skip events.
+            LoomErrorCode.NewEpoch => this is not WatchCompactedException,
             _ => Outcome == WriteOutcome.Unknown,
         };
 

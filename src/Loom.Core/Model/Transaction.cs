@@ -18,6 +18,9 @@ public sealed record Transaction(
     /// </summary>
     public long MaxBytes { get; init; }
 
+    /// <summary>The history that the revisions in its conditions are of. Any other refuses it with NewEpoch (H3).</summary>
+    internal Model.StoreHistory? History { get; init; }
+
     /// <summary>
     /// True when neither branch can write: such a transaction needs no log entry. A nested one counts as a write, as in
     /// etcd.

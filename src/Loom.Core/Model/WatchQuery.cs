@@ -11,6 +11,9 @@ public sealed record WatchQuery(KeyRange Range)
     /// </summary>
     public Revision From { get; init; }
 
+    /// <summary>The history that <see cref="From"/> is of. Null: that of the store at the call.</summary>
+    internal Model.StoreHistory? History { get; init; }
+
     /// <summary>Deliver puts. Default true.</summary>
     public bool Puts { get; init; } = true;
 

@@ -42,6 +42,7 @@ internal readonly record struct CommitLoop(
 
         while (true)
         {
+            StoreHistory history = Store.History();
             TransactionReads reads = new(Store, ct);
             if (await TryBuildAsync(reads, function, attempts, ct).ConfigureAwait(false) is not { } commit)
             {
@@ -49,7 +50,13 @@ internal readonly record struct CommitLoop(
             }
 
             // Reads of one revision that is newer than the call need no check. So a reader wins against any writer.
-            if (commit.IsEmpty && attempts.IsFresh && (Send is null || IsFresh) && reads.Revision != 0)
+            if (
+                commit.IsEmpty
+                && !history.HasEnded
+                && attempts.IsFresh
+                && (Send is null || IsFresh)
+                && reads.Revision != 0
+            )
             {
                 return new TransactionResult { Revision = new Revision(reads.Revision), Succeeded = true };
             }
@@ -64,7 +71,7 @@ internal readonly record struct CommitLoop(
                 }
             }
 
-            Transaction transaction = commit.ToTransaction();
+            Transaction transaction = commit.ToTransaction() with { History = history };
             try
             {
                 TransactionResult result = Send is null
@@ -78,6 +85,13 @@ internal readonly record struct CommitLoop(
             catch (LoomException refusal) when (commit.IsConflict(refusal))
             {
                 // Nothing was applied, as after a condition that has failed.
+            }
+            catch (LoomException refusal)
+                when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied } && !attempts.IsSpent
+                )
+            {
+                // The function has read the old history, so it runs again (H3).
+                continue;
             }
 
             // A read by a lease has waited only for its own keys, and the next run may read others (G7).

@@ -1,3 +1,5 @@
+using Loom.Store.Model;
+
 namespace Loom.Store.Records;
 
 /// <summary>
@@ -14,7 +16,7 @@ internal sealed class IdBlocks
     private static readonly PerUser<IdBlocks> OfUsers = new(static () => new IdBlocks());
 
     private readonly Lock gate = new();
-    private readonly Dictionary<string, (long Given, long Last)> blocks = [];
+    private readonly Dictionary<string, Block> blocks = [];
     private readonly KeyedLock reservations = new();
 
     public static ValueTask<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct) =>
@@ -44,6 +46,7 @@ internal sealed class IdBlocks
     {
         // The function of a transaction may ask for an id. A run that does not count leaves a gap, and no harm.
         TransactionReads.Enter(null);
+        StoreHistory history = store.History();
         long last = await PlainRecords.AddAsync(Writer.Of(store), key, size, ct).ConfigureAwait(false);
         long first = last - size + 1;
         lock (gate)
@@ -53,7 +56,7 @@ internal sealed class IdBlocks
                 blocks.Clear();
             }
 
-            blocks[key] = (first, last);
+            blocks[key] = new(first, last, history);
         }
 
         return first;
@@ -63,13 +66,16 @@ internal sealed class IdBlocks
     {
         lock (gate)
         {
-            if (!blocks.TryGetValue(key, out (long Given, long Last) block) || block.Given == block.Last)
+            if (!blocks.TryGetValue(key, out Block block) || block.Given == block.Last || block.History.HasEnded)
             {
                 return null;
             }
 
-            blocks[key] = (block.Given + 1, block.Last);
+            blocks[key] = block with { Given = block.Given + 1 };
             return block.Given + 1;
         }
     }
+
+    /// <summary>A restore may undo the reservation. Another store then reserves the same ids.</summary>
+    private readonly record struct Block(long Given, long Last, StoreHistory History);
 }

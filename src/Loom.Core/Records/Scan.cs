@@ -19,9 +19,11 @@ internal static class Scan
         [EnumeratorCancellation] CancellationToken ct
     )
     {
+        Model.StoreHistory history = reader.Store.History();
         for (RangeQuery? next = query; next is not null; )
         {
             RangeResult step = (await StepAsync(reader, next, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0];
+            history.ThrowIfEnded();
             foreach (KeyValue pair in step.Pairs)
             {
                 yield return pair;

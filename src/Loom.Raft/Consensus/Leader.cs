@@ -93,13 +93,13 @@ internal sealed class Leader
         missing.Begin();
         nextHeartbeat = state.Now + state.Options.HeartbeatNanoseconds;
         committedBefore = state.Commit;
-        AppendNoOp();
+        AppendNoOp(state.Options.LeaderNote);
     }
 
     /// <summary>An entry that changes nothing.</summary>
-    public void AppendNoOp()
+    public void AppendNoOp(ReadOnlyMemory<byte> note = default)
     {
-        log.Append(EntryKind.NoOp, ReadOnlyMemory<byte>.Empty);
+        log.Append(EntryKind.NoOp, note);
         Replicate();
     }
 

@@ -16,6 +16,9 @@ internal sealed record RaftCoreOptions
     /// <summary>Seed of the only source of randomness (T3).</summary>
     public required ulong Seed { get; init; }
 
+    /// <summary>The body of the first entry of each term that this member leads (H1).</summary>
+    public ReadOnlyMemory<byte> LeaderNote { get; init; }
+
     /// <summary>Time between heartbeats.</summary>
     public long HeartbeatNanoseconds { get; init; } = RaftOptionTable.HeartbeatInterval.Default.Ticks * 100;
 

@@ -64,6 +64,9 @@ internal sealed class ApplierThread
     /// <summary>Is told what was applied, before the loop is. Set before the start; null on an observer.</summary>
     public ObserverFeed? Feed { get; set; }
 
+    /// <inheritdoc cref="Applier.Lineage"/>
+    public Model.Lineage Lineage => applier.Lineage;
+
     public void Start() => thread.Start();
 
     /// <summary>Loop thread. Bounded by the replica, which hands out few works at a time.</summary>

@@ -25,6 +25,7 @@ internal static class CallErrors
             RaftErrorCode.NoSpace => "the disk of this member is full",
             RaftErrorCode.OutcomeLost =>
                 "this member took its state from another one, and the session of the write had ended",
+            RaftErrorCode.NewHistory => "the cluster was restored or has gone back, and this observer follows it",
             _ => code.ToString(),
         };
         string outcome = known == WriteOutcome.Unknown ? " The write may have been applied, or may still be." : "";

@@ -20,14 +20,14 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
     public ObserverFeed(ReplicaHost host, HostContext context)
     {
         (this.host, this.context) = (host, context);
-        Thread = new FeedThread(
-            context,
-            new FeedSource(this, Tail, context.Options, context.Settings.Channels, context.Now, context.PeerLog)
-            {
-                Dates = context.Dates,
-            }
-        );
+        FeedSource source = new(this, Tail, context.Options, context.Settings.Channels, context.Now, context.PeerLog)
+        {
+            Dates = context.Dates,
+        };
+        (Thread, Visits) = (new FeedThread(context, source), source.Visits);
     }
+
+    public ObserverVisits Visits { get; }
 
     public FeedTail Tail { get; } = new();
 
@@ -36,6 +36,8 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
     public RaftNodeStatus Status => host.Board.Status;
 
     public Configuration Configuration => host.Board.Configuration;
+
+    public Lineage Lineage => host.Lineage;
 
     public bool IsBusy => host.IsBusy;
 
@@ -132,7 +134,7 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
             theirs,
             certificate,
             InitialConfiguration.TokenHash(host.Token),
-            Status.ClusterId,
+            Lineage,
             Configuration
         );
 }

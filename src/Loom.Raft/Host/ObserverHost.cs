@@ -81,6 +81,8 @@ internal sealed class ObserverHost : RaftHost
 
     public override bool IsFormed => Board.Status.ClusterId != 0;
 
+    public override Lineage? Lineage => follower.IsBetweenHistories ? null : apply.Lineage;
+
     public override long FormedAt => Volatile.Read(ref openedAt);
 
     public override string Token => Context.Options.ClusterToken;

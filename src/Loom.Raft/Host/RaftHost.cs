@@ -24,6 +24,9 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <summary>It has opened its state, and takes calls.</summary>
     public abstract bool IsFormed { get; }
 
+    /// <summary>Null: an observer is between two histories.</summary>
+    public abstract Lineage? Lineage { get; }
+
     /// <summary>Null until the cluster has formed, and on an observer.</summary>
     public virtual EntryHistory? History => null;
 

@@ -80,6 +80,8 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
 
     public override bool IsFormed => running is not null;
 
+    public override Model.Lineage Lineage => running?.Applier.Lineage ?? Model.Lineage.Empty;
+
     /// <summary>Null until the cluster has formed.</summary>
     public override EntryHistory? History => running?.History;
 
@@ -135,6 +137,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             Problem = status.Problem ?? (lacksSource ? NoSource : null),
             ObserverLevel = Feed.Thread.Level is < int.MaxValue and int level ? level : 0,
             ObserverClocks = Feed.Thread.Clocks,
+            RefusedCluster = Feed.Visits.RefusedCluster,
         };
     }
 

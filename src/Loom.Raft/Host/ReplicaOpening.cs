@@ -2,6 +2,7 @@ using Loom.Raft.Consensus;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
+using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
@@ -144,6 +145,11 @@ internal sealed class ReplicaOpening(
                 Self = identity.Id,
                 Incarnation = incarnation,
                 Seed = context.Settings.Seed ^ 0x5DEECE66D,
+                LeaderNote = new LeaderNote(
+                    incarnation,
+                    DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+                    LeaderNote.ProofOf(InitialConfiguration.TokenHash(identity.Token))
+                ).Encode(),
                 HeartbeatNanoseconds = context.Options.HeartbeatInterval.Ticks * 100,
                 ElectionTimeoutNanoseconds = context.Options.ElectionTimeout.Ticks * 100,
                 MayVote = identity.MayVoteIn(from.Configurations[^1].Configuration),

@@ -9,11 +9,15 @@ using Loom.Raft.Transport;
 
 namespace Loom.Raft.Host;
 
+/// <summary>A member with a quorum has said that its history takes the place of the observer's (H2).</summary>
+internal sealed record NextHistory(Lineage Lineage, Configuration Members);
+
 /// <summary>Finds an observer's source: a member of its own datacenter, else any other, else a seed.</summary>
 internal sealed class SourceDialler(
     MemberId self,
     RaftNodeOptions options,
     ChannelSettings channels,
+    FeedReceiver receiver,
     TlsFiles? tls,
     Func<long> now
 )
@@ -23,7 +27,7 @@ internal sealed class SourceDialler(
     private volatile Configuration? members;
     private ulong clusterId;
 
-    /// <summary>Of the first member that responded. The observer follows no other cluster afterwards. 0: none has.</summary>
+    /// <summary>The cluster that the observer follows. 0: it has had no source.</summary>
     public ulong ClusterId => Volatile.Read(ref clusterId);
 
     /// <summary>The newest that a member has told, or that the observer has applied.</summary>
@@ -38,15 +42,15 @@ internal sealed class SourceDialler(
         Members is { } known && known.Find(source)?.Datacenter != options.Datacenter && known.Members.Any(IsHome);
 
     /// <summary>A source that has confirmed that it is current. Null: none, and the problems say why.</summary>
-    /// <param name="after">The last entry that the observer has; 0: it has no state.</param>
     /// <param name="last">Members that come after the others of their datacenter, such as the leader.</param>
     /// <param name="failed">The source before. It comes after all members.</param>
     /// <param name="problems">Gets one sentence for each address that was tried.</param>
-    public SourceConnection? Dial(long after, MemberId last, MemberId failed, List<string> problems)
+    /// <param name="offers">Gets each history that the observer could follow instead.</param>
+    public SourceConnection? Dial(MemberId last, MemberId failed, List<string> problems, List<NextHistory> offers)
     {
         if (Members is null)
         {
-            _ = First(options.Seeds, problems, (address, at) => Greet(address, at, static connection =>
+            _ = First(options.Seeds, problems, (address, at) => Greet(address, at, static (connection, _) =>
                 {
                     connection.Dispose();
                     return connection;
@@ -58,14 +62,24 @@ internal sealed class SourceDialler(
             .SelectMany(member => member.PeerUrls);
         return Members is null
             ? null
-            : First(urls.Union(options.Seeds), problems, (address, at) => Subscribe(address, at, after));
+            : First(urls.Union(options.Seeds), problems, (address, at) =>
+                Subscribe(address, at, receiver.Received, offers)
+            );
+    }
+
+    /// <summary>From now on the observer dials the members of this history first, and accepts no earlier one.</summary>
+    public void Follow(NextHistory next)
+    {
+        receiver.Restart(next.Lineage);
+        Volatile.Write(ref clusterId, next.Lineage.Cluster);
+        Members = next.Members;
     }
 
     /// <summary>A member of the observer's own datacenter would feed it now.</summary>
     public bool ProbeHome()
     {
         IEnumerable<string> urls = Shuffled(Members?.Members ?? []).Where(IsHome).SelectMany(member => member.PeerUrls);
-        using SourceConnection? found = First(urls, [], (address, at) => Subscribe(address, at, long.MaxValue));
+        using SourceConnection? found = First(urls, [], (address, at) => Subscribe(address, at, long.MaxValue, []));
         return found is not null;
     }
 
@@ -141,22 +155,38 @@ internal sealed class SourceDialler(
 
     private bool IsHome(Member member) => member.Datacenter == options.Datacenter;
 
-    private SourceConnection Subscribe(PeerAddress address, IPEndPoint at, long after) =>
-        Greet(address, at, connection =>
+    private SourceConnection Subscribe(PeerAddress address, IPEndPoint at, long after, List<NextHistory> offers) =>
+        Greet(address, at, (connection, theirs) =>
         {
-            connection.Subscribe(
-                after,
-                options.MaxProposalBytes,
+            Lineage own = receiver.Lineage;
+            Lineage? next = connection.Subscribe(
+                new Subscription(after, options.MaxProposalBytes, own.Position, own.Ancestry),
                 Math.Max(4 * FeedCodec.HeartbeatInterval.Ticks, options.ElectionTimeout.Ticks) * 100
             );
+            if (next is not null)
+            {
+                offers.Add(new NextHistory(next, theirs.Current!));
+                throw new WireException(HistoryEnd.Why(own.Cluster, next.Cluster));
+            }
+
+            // An observer without a state takes the first cluster that has a quorum.
+            if (own.Cluster == 0 && after == 0)
+            {
+                Volatile.Write(ref clusterId, theirs.ClusterId);
+                Members = theirs.Current;
+            }
+
             return connection;
         });
 
-    private SourceConnection Greet(PeerAddress address, IPEndPoint at, Func<SourceConnection, SourceConnection> then) =>
-        dialler.Greet(address, at, Hello(), (connection, response) =>
+    private SourceConnection Greet(
+        PeerAddress address,
+        IPEndPoint at,
+        Func<SourceConnection, PeerHello, SourceConnection> then
+    ) => dialler.Greet(address, at, Hello(), (connection, response) =>
         {
             Accept(response);
-            return then(new SourceConnection(connection, channels));
+            return then(new SourceConnection(connection, channels), response.Self);
         });
 
     private PeerHello Hello() =>
@@ -172,14 +202,12 @@ internal sealed class SourceDialler(
     private void Accept(HelloResponse response)
     {
         PeerHello theirs = response.Self;
-        bool isOwn = theirs.ClusterId != 0 && (ClusterId == 0 || theirs.ClusterId == ClusterId);
-        if (isOwn && theirs.Current is not null)
+        if (theirs.Current is not null && (ClusterId == 0 || theirs.ClusterId == ClusterId))
         {
-            Volatile.Write(ref clusterId, theirs.ClusterId);
             Members = theirs.Current;
         }
 
-        if (response.Verdict != HelloVerdict.Accepted || !isOwn || theirs.From.IsNone)
+        if (response.Verdict != HelloVerdict.Accepted || theirs.Current is null || theirs.From.IsNone)
         {
             throw new WireException(response.Reason);
         }

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Model;
 using Loom.Raft.Observers;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
@@ -24,6 +25,11 @@ internal sealed class SourceFollower
     private readonly Thread thread;
     private readonly LogThrottle problemLine = new();
     private int failedInstalls;
+
+    // Of the state that is in force, if no backup has kept it yet.
+    private HistoryPosition unkept;
+    private string? obstacle;
+    private volatile bool isBetweenHistories;
     private volatile SourceConnection? current;
     private volatile string? problem = "no seed has responded yet";
 
@@ -41,14 +47,15 @@ internal sealed class SourceFollower
     )
     {
         (this.context, this.board, this.fed, this.found) = (context, board, fed, found);
+        receiver = new FeedReceiver(machine, Post);
         Dialler = new(
             board.Status.MemberId,
             context.Options,
             context.Settings.Channels,
+            receiver,
             context.Settings.Tls,
             context.Now
         );
-        receiver = new FeedReceiver(machine, Post);
         clock = new SourceClock(context.Date, context.Now, context.Log);
         thread = context.NewThread("loom observe", Run);
     }
@@ -56,7 +63,11 @@ internal sealed class SourceFollower
     public SourceDialler Dialler { get; }
 
     /// <summary>Why the observer has no source, or null.</summary>
-    public string? Problem => problem;
+    public string? Problem =>
+        problem ?? (isBetweenHistories ? "this observer copies the data of its cluster's new history" : null);
+
+    /// <summary>The observer has left the history of its state, and has no other state yet.</summary>
+    public bool IsBetweenHistories => isBetweenHistories;
 
     public SnapshotProgress? Progress => receiver.Progress;
 
@@ -76,7 +87,11 @@ internal sealed class SourceFollower
     public void Send(object message) => current?.Send(message);
 
     /// <inheritdoc cref="FeedReceiver.Switched"/>
-    public void Switched() => receiver.Switched();
+    public void Switched()
+    {
+        isBetweenHistories = false;
+        receiver.Switched();
+    }
 
     /// <summary>Never waits.</summary>
     public void Stop()
@@ -95,8 +110,14 @@ internal sealed class SourceFollower
         while (!Stopped.IsSet)
         {
             List<string> problems = [];
+            List<NextHistory> offers = [];
             long began = context.Now();
-            using SourceConnection? connection = Dialler.Dial(receiver.Received, board.Status.Leader, failed, problems);
+            using SourceConnection? connection = Dialler.Dial(board.Status.Leader, failed, problems, offers);
+            if (connection is null && Choose(offers) is { } next && TryLeaveFor(next))
+            {
+                continue;
+            }
+
             if (connection is not null)
             {
                 problems = [Follow(connection)];
@@ -122,12 +143,55 @@ internal sealed class SourceFollower
         }
     }
 
+    /// <summary>
+    /// H2. No member of its own history feeds the observer. It leaves for another cluster only once that has lasted longer
+    /// than an election: there is no way back.
+    /// </summary>
+    private NextHistory? Choose(List<NextHistory> offers) =>
+        offers.Find(offer => offer.Lineage.Cluster == Dialler.ClusterId)
+        ?? (
+            board.Status.NoQuorum && offers.Count > 0
+                ? offers.Aggregate(
+                    (best, offer) => offer.Lineage.Ancestry.Continues(best.Lineage.Ancestry) ? offer : best
+                )
+                : null
+        );
+
+    /// <summary>H3. False: the observer stays as it is, and has paused.</summary>
+    private bool TryLeaveFor(NextHistory next)
+    {
+        unkept = receiver.Received > 0 ? receiver.Lineage.Position : unkept;
+        HistoryEnd end = new(HistoryEnd.Why(Dialler.ClusterId, next.Lineage.Cluster), !next.Lineage.Contains(unkept));
+        while (board.Status.AppliedIndex < receiver.Received && !Stopped.Wait(5)) { }
+
+        Task before = context.Options.BeforeNewHistory?.Invoke(end) ?? Task.CompletedTask;
+        while (!before.IsCompleted && !Stopped.Wait(5)) { }
+
+        if (!before.IsCompletedSuccessfully)
+        {
+            obstacle = $"{before.Exception?.InnerException?.Message}";
+            Report([]);
+            _ = Stopped.Wait(TimeSpan.FromTicks(new FetchLimits().ProblemPause / 100));
+            return false;
+        }
+
+        (unkept, obstacle, isBetweenHistories) = (end.IsNewer ? default : unkept, null, true);
+        Dialler.Follow(next);
+        context.Turn.Bring(new HistoryLeft());
+        context.Log.LogWarning(
+            RaftEvents.HistoryLeft,
+            "{Reason}. This observer copies the data anew, and its watches, locks and claims end",
+            end.Reason
+        );
+        return true;
+    }
+
     /// <summary>Returns why the connection has ended.</summary>
     private string Follow(SourceConnection connection)
     {
         string name = Dialler.Members?.Find(connection.Source)?.Label ?? $"{connection.Source}";
         found(Dialler.ClusterId);
-        (current, problem) = (connection, null);
+        (current, problem, obstacle) = (connection, null, null);
         context.NewThread("loom observe send", () => connection.SendAll(clock)).Start();
         context.Log.LogInformation(RaftEvents.SourceFound, "The member {Source} feeds this observer", name);
         try
@@ -160,7 +224,7 @@ internal sealed class SourceFollower
 
     private void Report(List<string> problems)
     {
-        problem = $"no member feeds this observer. {string.Join(" ", problems.Distinct().Take(8))}";
+        problem = $"no member feeds this observer. {obstacle ?? string.Join(" ", problems.Distinct().Take(8))}";
         if (!Stopped.IsSet && problemLine.TryTake(context.Now()))
         {
             context.Log.LogWarning(RaftEvents.SourceLost, "This observer looks for a source: {Problem}", problem);

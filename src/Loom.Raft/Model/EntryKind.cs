@@ -6,7 +6,7 @@ namespace Loom.Raft;
 [JsonConverter(typeof(JsonStringEnumConverter<EntryKind>))]
 public enum EntryKind : byte
 {
-    /// <summary>Appended by a new leader so that an entry of its own term can commit (thesis 6.4, figure 8).</summary>
+    /// <summary>Appended by a new leader so that an entry of its own term can commit (thesis 6.4, figure 8). It names the leader's process.</summary>
     NoOp = 1,
 
     /// <summary>A configuration of the cluster. In force from append, rolled back with truncation.</summary>

@@ -52,4 +52,7 @@ public enum RaftErrorCode
     /// The cluster does not take this change of its members: <see cref="MembershipRefusedException.Refusal"/>.
     /// </summary>
     MembershipRefused = 14,
+
+    /// <summary>The cluster was restored, or its disks went back, while this observer had the call.</summary>
+    NewHistory = 15,
 }

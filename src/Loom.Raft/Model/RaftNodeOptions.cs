@@ -148,6 +148,12 @@ public sealed class RaftNodeOptions
     internal Func<CancellationToken, Task<string?>>? FormationCheck { get; set; }
 
     /// <summary>
+    /// On an observer: runs before its next state comes from another history, while the old one can still be captured.
+    /// If the task fails, the observer keeps its state, and tries again later.
+    /// </summary>
+    internal Func<Model.HistoryEnd, Task>? BeforeNewHistory { get; set; }
+
+    /// <summary>
     /// For tests: frames received from a datacenter are held, in order per peer, for this time (the demo's WAN).
     /// Default empty.
     /// </summary>

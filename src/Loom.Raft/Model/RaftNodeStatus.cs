@@ -41,6 +41,9 @@ public sealed record RaftNodeStatus
     /// <summary>What those observers say of their clocks.</summary>
     internal IReadOnlyList<Model.ObserverClock> ObserverClocks { get; init; } = [];
 
+    /// <summary>The cluster of an observer that this member has just refused, because it does not continue it. 0: none.</summary>
+    internal ulong RefusedCluster { get; init; }
+
     /// <summary>Last index in the log here.</summary>
     public long LastIndex { get; init; }
 

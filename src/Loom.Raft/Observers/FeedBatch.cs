@@ -22,5 +22,8 @@ internal readonly record struct SourceView(long Term, MemberId Leader, long Appl
 /// <summary>The observer has a connection to this member now. None: it has lost its source.</summary>
 internal sealed record SourceChanged(MemberId Source) : ReplicaEvent;
 
+/// <summary>The observer has left its history. Its next snapshot is of another one (H3).</summary>
+internal sealed record HistoryLeft : ReplicaEvent;
+
 /// <summary>The source has responded to a round of reads.</summary>
 internal sealed record ReadIndexReceived(ReadResponse Response) : ReplicaEvent;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Loom.Raft.Consensus;
+using Loom.Raft.Model;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Observers;
@@ -7,7 +8,9 @@ namespace Loom.Raft.Observers;
 /// <summary>
 /// Bodies of the frames of an observer's channel. Writes and snapshots travel in the frames that members use.
 /// <code>
-///  Subscribe     last entry that the observer has i64, 0 without a state │ its largest write i64
+///  Subscribe     last entry that the observer has i64, 0 without a state │ its largest write i64 │ its position:
+///                process u64, term i64, index i64 │ its Ancestry
+///  NewHistory    the source's Lineage, in place of the first heartbeat
 ///  Feed          term i64 │ leader u64 │ applied i64 │ log time i64 │ hash u128 │ index before the first i64 │ entries
 ///  ReadRequest   round u64 │ may use a read lease u8
 ///  ReadResponse  round u64 │ read index i64; -1: refused
@@ -17,6 +20,26 @@ internal static class FeedCodec
 {
     /// <summary>A source sends at least so often. Both ends know it, whatever their options say.</summary>
     public static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(250);
+
+    public static void Encode(WireWriter writer, Subscription request)
+    {
+        writer.Int64(request.After);
+        writer.Int64(request.LargestWrite);
+        writer.UInt64(request.Position.Leader);
+        writer.Int64(request.Position.Term);
+        writer.Int64(request.Position.Index);
+        request.Ancestry.Encode(writer);
+    }
+
+    /// <exception cref="WireException">Not a subscription.</exception>
+    public static Subscription DecodeSubscription(ReadOnlySpan<byte> body)
+    {
+        WireReader reader = new(body);
+        (long after, long largestWrite) = (reader.Int64(), reader.Int64());
+        HistoryPosition position = new(0, reader.UInt64(), reader.Int64(), reader.Int64());
+        Ancestry ancestry = Ancestry.Decode(ref reader);
+        return new Subscription(after, largestWrite, position with { Cluster = ancestry.Cluster }, ancestry);
+    }
 
     public static void Encode(WireWriter writer, FeedBatch batch)
     {
@@ -88,6 +111,13 @@ internal static class FeedCodec
         return new ReadResponse(reader.UInt64(), reader.Int64());
     }
 }
+
+/// <summary>What an observer asks of a source.</summary>
+/// <param name="After">The last entry that it has; 0: it needs a state.</param>
+/// <param name="LargestWrite">Bytes. A source that accepts less refuses.</param>
+/// <param name="Position">What the source's history must contain.</param>
+/// <param name="Ancestry">Of the cluster that it follows.</param>
+internal sealed record Subscription(long After, long LargestWrite, HistoryPosition Position, Ancestry Ancestry);
 
 /// <summary>An observer asks its source for a read index, once for all its reads that wait (R1).</summary>
 /// <param name="Context">Comes back in the response.</param>

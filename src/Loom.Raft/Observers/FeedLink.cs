@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
 
@@ -115,9 +116,8 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
             throw new WireException($"an unexpected frame of kind {(byte)kind}");
         }
 
-        WireReader reader = new(body);
-        (long after, long largestWrite) = (reader.Int64(), reader.Int64());
-        if (largestWrite > source.Options.MaxProposalBytes)
+        Subscription request = FeedCodec.DecodeSubscription(body);
+        if (request.LargestWrite > source.Options.MaxProposalBytes)
         {
             // A write that no source takes would be sent again for ever, and would block its session.
             Refuse(
@@ -127,32 +127,54 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
         }
 
         stage = Stage.Confirming;
-        source.Confirm(this, () => Begin(after));
+        source.Confirm(this, () => Begin(request));
     }
 
     /// <summary>The first message is a heartbeat. It tells the observer that this source is current (O1).</summary>
-    private void Begin(long after)
+    private void Begin(Subscription request)
     {
-        if (stage != Stage.Confirming)
+        if (stage != Stage.Confirming || !Continues(request))
         {
             return;
         }
 
-        // This member has now applied all that any source can have sent. An observer that only probes asks for nothing.
-        if (after > source.Tail.LastIndex && after != NoCursor)
-        {
-            Refuse(
-                $"the observer has entry {after}, and the cluster has only {source.Tail.LastIndex}: the members run on an old copy of their disks. Restart the observer"
-            );
-            return;
-        }
-
+        long after = request.After;
         stage = Stage.Fed;
         connection.Send(FrameKind.Feed, source.BatchAfter(NoCursor).Parts);
         (cursor, snapshot) =
             after > 0 && source.Tail.Continues(after)
                 ? (after, null)
                 : (NoCursor, new FeedSnapshot(source, connection, after));
+    }
+
+    /// <summary>
+    /// False: the observer is of another history, and has been told. This member has passed a barrier, so it has all
+    /// that any source of its own history can have sent (H1).
+    /// </summary>
+    private bool Continues(Subscription request)
+    {
+        (Lineage own, Ancestry theirs) = (source.Member.Lineage, request.Ancestry);
+        bool contains = own.Contains(request.Position);
+        if (theirs.Cluster == 0 || (theirs.Cluster == own.Cluster && contains))
+        {
+            return true;
+        }
+
+        if (theirs.Cluster != own.Cluster && !own.Ancestry.Continues(theirs))
+        {
+            source.Visits.Refused(theirs.Cluster);
+            Refuse(own.Ancestry.WhyNot(theirs));
+            return false;
+        }
+
+        if (!contains)
+        {
+            source.Visits.IsNewer(request.Position, own.Cluster);
+        }
+
+        connection.Send(FrameKind.NewHistory, source.Encode(own, static (writer, one) => one.Encode(writer)));
+        stage = Stage.Refused;
+        return false;
     }
 
     private void Refuse(string reason)

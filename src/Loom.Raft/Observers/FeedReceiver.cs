@@ -1,4 +1,6 @@
+using Loom.Raft.Model;
 using Loom.Raft.Replica;
+using Loom.Raft.Sessions;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
 
@@ -20,6 +22,10 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     private InboundSnapshot? inbound;
     private volatile SnapshotProgress? progress;
     private volatile bool awaitsSwitch;
+    private volatile Lineage lineage = Lineage.Empty;
+
+    /// <summary>Of what was received, or of the history that is to replace it. Any thread may look.</summary>
+    public Lineage Lineage => lineage;
 
     /// <summary>The last entry that the loop was given, in a batch or a snapshot. 0: none.</summary>
     public long Received { get; private set; }
@@ -32,6 +38,9 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
 
     /// <summary>The applier has switched to the last snapshot, and has disposed of its installation. Any thread.</summary>
     public void Switched() => awaitsSwitch = false;
+
+    /// <summary>What was received counts no more. The next source must be of this history, and sends a state.</summary>
+    public void Restart(Lineage next) => (Received, lineage) = (0, next);
 
     /// <summary>Ends only with an exception.</summary>
     /// <exception cref="InstallationException">The snapshot is damaged, or has no space here.</exception>
@@ -118,6 +127,7 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
         }
 
         Received = batch.Entries is [.., var last] ? Math.Max(Received, last.Index) : Received;
+        lineage = lineage.After(batch.Entries);
         post(batch);
     }
 
@@ -139,6 +149,8 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     private void Complete(InboundSnapshot whole)
     {
         whole.Complete();
+        _ = AppliedSection.Decode(whole.Manifest.At.Section.Span, new SessionTable(), out Lineage kept);
+        lineage = kept with { Cluster = whole.Manifest.ClusterId, Index = whole.Manifest.At.Index };
         (Received, awaitsSwitch) = (whole.Manifest.At.Index, true);
 #if LOOM_MUTATIONS
         awaitsSwitch = !Diagnostics.Mutations.On("O1-dials-before-switch");

@@ -42,6 +42,7 @@ internal sealed class FeedSource
     {
         (Member, Tail, Options, Channels, Now, this.log) = (member, tail, options, channels, now, log);
         Captures = new SharedCaptures(tail, member, now, log);
+        Visits = new ObserverVisits(now, log);
         Pace = new SnapshotPace(options.SnapshotBytesPerSecond, () => member.IsBusy);
     }
 
@@ -62,6 +63,8 @@ internal sealed class FeedSource
     public IReadOnlyList<ObserverClock> Clocks => clocks;
 
     public SharedCaptures Captures { get; }
+
+    public ObserverVisits Visits { get; }
 
     /// <summary>Of its own, so that observers do not delay the snapshot of a member.</summary>
     public SnapshotPace Pace { get; }

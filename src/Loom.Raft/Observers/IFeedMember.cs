@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
@@ -14,6 +15,8 @@ internal interface IFeedMember
     RaftNodeStatus Status { get; }
 
     Configuration Configuration { get; }
+
+    Lineage Lineage { get; }
 
     /// <summary>Replication has work now, so snapshots give way.</summary>
     bool IsBusy { get; }

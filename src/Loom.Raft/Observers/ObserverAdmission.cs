@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Loom.Raft.Model;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Observers;
@@ -15,13 +16,13 @@ internal static class ObserverAdmission
     /// <param name="theirs">What the caller says.</param>
     /// <param name="certificate">What it has shown; null: the port asks for none.</param>
     /// <param name="tokenHash">Of the cluster.</param>
-    /// <param name="clusterId">Of the cluster.</param>
+    /// <param name="lineage">Of the cluster. An observer may have the token of an earlier one (H2).</param>
     /// <param name="members">In force.</param>
     public static (HelloVerdict Verdict, string Reason)? Refusal(
         PeerHello theirs,
         X509Certificate2? certificate,
         ulong tokenHash,
-        ulong clusterId,
+        Lineage lineage,
         Configuration members
     ) =>
         certificate is not null && !IsOfCluster(certificate, members)
@@ -29,16 +30,15 @@ internal static class ObserverAdmission
                 HelloVerdict.WrongMember,
                 $"the certificate of the observer ({certificate.Subject}) is not one of a member. Give it one whose subject alternative names hold {HostName}"
             )
-        : theirs.TokenHash != tokenHash
+        : theirs.TokenHash != tokenHash && !lineage.HadToken(theirs.TokenHash)
             ? (
                 HelloVerdict.WrongCluster,
-                "the observer has another cluster token. Give it the members' token (--initial-cluster-token, LoomOptions.ClusterToken)"
+                theirs.ClusterId == 0
+                    ? "the observer has another cluster token. Give it the members' token (--initial-cluster-token, LoomOptions.ClusterToken)"
+                    : "its cluster has another token, and does not continue that of the observer"
             )
-        : theirs.ClusterId != 0 && theirs.ClusterId != clusterId
-            ? (
-                HelloVerdict.WrongCluster,
-                "the observer holds the data of another cluster. If that one was restored or recovered, restart the observer"
-            )
+        : theirs.Channel == ChannelKind.ObserverRpc && theirs.ClusterId != 0 && theirs.ClusterId != lineage.Cluster
+            ? (HelloVerdict.WrongCluster, "the observer holds the data of another cluster")
         : theirs.Speaks.Newest < members.FeatureLevel
             ? (
                 HelloVerdict.TooOld,

@@ -17,11 +17,13 @@ internal sealed class ObserverCore
     private readonly ReplicaOptions options;
     private readonly ReplicaEffects effects = new();
     private readonly SeededRandom random;
-    private readonly Forwarder forwarder;
-    private readonly Proposer proposer;
     private readonly ReadBarrier reads;
     private readonly List<Pending> none = [];
+    private Forwarder forwarder;
+    private Proposer proposer;
     private SourceView view;
+    private int historiesLeft;
+    private bool isBetweenHistories;
     private ulong clusterId;
     private long lostAt;
     private bool noQuorum;
@@ -33,8 +35,7 @@ internal sealed class ObserverCore
         (this.options, lostAt) = (options, now);
         random = new SeededRandom(options.Seed ^ options.Incarnation);
         Fed = new FedEntries(options, effects);
-        forwarder = new Forwarder(options, Fed, effects.Forward, random.Next());
-        proposer = new Proposer(options, forwarder, effects.Proposals, random.Next());
+        (forwarder, proposer) = NewProposer();
         reads = new ReadBarrier(options, effects.Reads);
     }
 
@@ -121,8 +122,7 @@ internal sealed class ObserverCore
         switch (one)
         {
             case ProposalRequested e:
-                bool lags = view.Applied - Fed.State.Index > options.MaxForwardLag;
-                proposer.Submit(now, e.Request, Refusal == 0 && lags ? RaftErrorCode.Overloaded : Refusal);
+                proposer.Submit(now, e.Request, RefusalOf(e.Request));
                 break;
             case ProposalAbandoned e:
                 proposer.Abandon(e.Request);
@@ -169,6 +169,9 @@ internal sealed class ObserverCore
             case SourceChanged e:
                 OnSource(now, e.Source);
                 break;
+            case HistoryLeft:
+                LeaveHistory();
+                break;
             case FeedBatch e:
                 OnBatch(now, e);
                 break;
@@ -195,6 +198,7 @@ internal sealed class ObserverCore
             case SnapshotInstalled e:
                 InstallWork work = Fed.Installed(e.Opened);
                 clusterId = work.Manifest.ClusterId;
+                EnterHistory();
                 proposer.OnJump(e.Opened.Index, e.Opened.Term, work.Inquiry, e.Responses);
                 reads.OnApplied(e.Opened.Index);
                 effects.StatusChanged = true;
@@ -211,6 +215,40 @@ internal sealed class ObserverCore
         }
     }
 
+    private RaftErrorCode RefusalOf(ProposalRequest request) =>
+        Refusal != 0 ? Refusal
+        : request.History < historiesLeft ? RaftErrorCode.NewHistory
+        : view.Applied - Fed.State.Index > options.MaxForwardLag ? RaftErrorCode.Overloaded
+        : 0;
+
+    private (Forwarder, Proposer) NewProposer()
+    {
+        Forwarder made = new(options, Fed, effects.Forward, random.Next());
+        return (made, new Proposer(options, made, effects.Proposals, random.Next()));
+    }
+
+    /// <summary>
+    /// H3. The old session may be open in the next history too, so no write of it is sent again. Calls are refused until
+    /// the next state is in force: its indexes may be lower.
+    /// </summary>
+    private void LeaveHistory()
+    {
+        proposer.ConcludeAll(RaftErrorCode.NewHistory);
+        reads.FailAll(RaftErrorCode.NewHistory);
+        (forwarder, proposer) = NewProposer();
+        view = default;
+        isBetweenHistories = noQuorum = effects.StatusChanged = true;
+    }
+
+    private void EnterHistory()
+    {
+        if (isBetweenHistories)
+        {
+            (isBetweenHistories, noQuorum) = (false, false);
+            historiesLeft++;
+        }
+    }
+
     private void OnSource(long now, MemberId source)
     {
 #if LOOM_MUTATIONS
@@ -223,7 +261,7 @@ internal sealed class ObserverCore
         (Source, lostAt, effects.StatusChanged) = (source, now, true);
         if (!source.IsNone)
         {
-            noQuorum = false;
+            noQuorum = isBetweenHistories;
             forwarder.Connected(source);
             reads.OnLeaderChanged(now);
         }

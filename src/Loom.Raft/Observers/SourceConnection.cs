@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
+using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
@@ -20,16 +21,20 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
     public MemberId Source => connection.Peer;
 
     /// <summary>Asks for the entries behind an index, and waits until the source has confirmed that it is current.</summary>
-    /// <param name="after">0: the observer has no state.</param>
-    /// <param name="largestWrite">Bytes. A source that accepts less refuses.</param>
+    /// <param name="request">What the observer has.</param>
     /// <param name="silence">ns without a message after which the source counts as lost, from then on.</param>
-    public void Subscribe(long after, int largestWrite, long silence)
+    /// <returns>Null: the source feeds. Otherwise it sends nothing, and has this history in place of the observer's.</returns>
+    public Lineage? Subscribe(Subscription request, long silence)
     {
-        WireWriter request = connection.Begin();
-        request.Int64(after);
-        request.Int64(largestWrite);
+        FeedCodec.Encode(connection.Begin(), request);
         connection.Send(FrameKind.Subscribe);
         (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(Frame.MaxBody);
+        if (kind == FrameKind.NewHistory)
+        {
+            WireReader reader = new(body.Span);
+            return Lineage.Decode(ref reader);
+        }
+
         if (kind != FrameKind.Feed)
         {
             throw new WireException(
@@ -40,6 +45,7 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
         }
 
         connection.LimitSilence(silence);
+        return null;
     }
 
     /// <summary>The body is valid until the next call.</summary>

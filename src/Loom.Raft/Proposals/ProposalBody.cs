@@ -15,5 +15,8 @@ internal readonly struct ProposalBody
     /// <summary>Those of the envelope are undefined until <see cref="Envelope.Seal"/>.</summary>
     public byte[] Bytes { get; }
 
+    /// <summary>How many histories an observer had left when the write was made. Null: any history may take it.</summary>
+    public int? History { get; init; }
+
     public ReadOnlyMemory<byte> Payload => Envelope.Payload(Bytes);
 }

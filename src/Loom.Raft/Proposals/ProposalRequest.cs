@@ -44,6 +44,9 @@ internal sealed class ProposalRequest(
     /// <summary>Null: the write takes the next place in the session of this process.</summary>
     public ClientProposal? Client { get; init; }
 
+    /// <summary>The <see cref="ProposalBody.History"/>, until the request has an envelope.</summary>
+    public int? History => unsealed.History;
+
     /// <summary>When the caller asked, in ns. Only for reports.</summary>
     public long Began { get; init; }
 

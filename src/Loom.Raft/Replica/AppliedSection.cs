@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Loom.Raft.Model;
 using Loom.Raft.Sessions;
 
 namespace Loom.Raft.Replica;
@@ -7,7 +8,8 @@ namespace Loom.Raft.Replica;
 /// What the applier keeps beside the machine's state, as the opaque section of a <see cref="StatePosition"/>: travels
 /// in checkpoints and snapshots.
 /// <code>
-/// u8 version = 1 | u128 apply hash (S5) | i64 cluster time (T5) | session table (SessionTableCodec), to the end
+/// u8 version = 1 | u128 apply hash (S5) | i64 cluster time (T5) | lineage (H1)
+/// session table (SessionTableCodec), to the end
 /// all integers little-endian
 /// </code>
 /// The code that stores the section checks its bytes. Decoding checks only whether the values make sense.
@@ -17,9 +19,11 @@ internal static class AppliedSection
     private const byte Version = 1;
     private const int HeaderBytes = 1 + 16 + 8;
 
-    public static byte[] Encode(UInt128 applyHash, long clusterTime, SessionTable sessions)
+    public static byte[] Encode(UInt128 applyHash, long clusterTime, SessionTable sessions, Lineage? lineage = null)
     {
-        byte[] table = sessions.Serialize();
+        WireWriter writer = new();
+        (lineage ?? Lineage.Empty).Encode(writer);
+        byte[] table = [.. writer.Written, .. sessions.Serialize()];
         byte[] bytes = new byte[HeaderBytes + table.Length];
         bytes[0] = Version;
         BinaryPrimitives.WriteUInt128LittleEndian(bytes.AsSpan(1), applyHash);
@@ -31,7 +35,15 @@ internal static class AppliedSection
     /// <summary>Fills the session table and returns the rest.</summary>
     /// <exception cref="RaftException">Corruption or CannotOpen: not such a section, or one of a newer version
     /// (decision 0030).</exception>
-    public static (UInt128 ApplyHash, long ClusterTime) Decode(ReadOnlySpan<byte> bytes, SessionTable sessions)
+    public static (UInt128 ApplyHash, long ClusterTime) Decode(ReadOnlySpan<byte> bytes, SessionTable sessions) =>
+        Decode(bytes, sessions, out _);
+
+    /// <inheritdoc cref="Decode(ReadOnlySpan{byte}, SessionTable)"/>
+    public static (UInt128 ApplyHash, long ClusterTime) Decode(
+        ReadOnlySpan<byte> bytes,
+        SessionTable sessions,
+        out Lineage lineage
+    )
     {
         if (bytes.Length < HeaderBytes)
         {
@@ -53,9 +65,11 @@ internal static class AppliedSection
 
         try
         {
-            sessions.Deserialize(bytes[HeaderBytes..]);
+            WireReader reader = new(bytes[HeaderBytes..]);
+            lineage = Lineage.Decode(ref reader);
+            sessions.Deserialize(bytes[^reader.Remaining..]);
         }
-        catch (FormatException error)
+        catch (Exception error) when (error is FormatException or WireException)
         {
             throw Damaged(error.Message);
         }
@@ -64,7 +78,7 @@ internal static class AppliedSection
     }
 
     /// <summary>The cluster time alone, of a section that is whole.</summary>
-    /// <exception cref="RaftException">As <see cref="Decode"/>.</exception>
+    /// <exception cref="RaftException">As <see cref="Decode(ReadOnlySpan{byte}, SessionTable)"/>.</exception>
     public static long ClusterTimeOf(ReadOnlySpan<byte> bytes) => Decode(bytes, new SessionTable()).ClusterTime;
 
     private static RaftException Damaged(string what) =>

@@ -23,6 +23,10 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     private readonly List<StateMark> marks = [];
     private int gathered;
     private HeaviestEntry heaviest;
+    private volatile Lineage lineage = Lineage.Empty;
+
+    /// <summary>Any thread. It covers an entry before the machine shows that entry to a reader (H1).</summary>
+    public Lineage Lineage => lineage;
 
     /// <summary>Index of the last applied entry.</summary>
     public long AppliedIndex { get; private set; }
@@ -50,12 +54,13 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     /// </summary>
     public OpenedState Open(StateOrigin origin)
     {
+        lineage = Lineage.Empty with { Cluster = origin.ClusterId };
         if (machine.Open(origin) is not { } found)
         {
             return default;
         }
 
-        Restore(found.At);
+        Restore(found.At, origin.ClusterId);
         return new OpenedState(AppliedIndex, AppliedTerm, ClusterTime, ApplyHash, found.At.Index, found.PreviousIndex);
     }
 
@@ -114,6 +119,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     public AppliedBatch ApplyBatch(ApplyWork work)
     {
         IReadOnlyList<Entry> entries = work.Entries;
+        lineage = lineage.After(entries);
         Reserve(entries.Count);
         gathered = 0;
         heaviest = default;
@@ -156,7 +162,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     /// </summary>
     public SnapshotInstalled Switch(InstallWork work)
     {
-        Restore(work.Installation.At);
+        Restore(work.Installation.At, work.Manifest.ClusterId);
         machine.Switch(work.Installation);
         Observer?.Invoke(AppliedIndex, ApplyHash);
         return new SnapshotInstalled(
@@ -171,12 +177,13 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
 #if LOOM_MUTATIONS
         index += Diagnostics.Mutations.On("L9-checkpoint-ahead-of-applied") ? 1 : 0;
 #endif
-        return new StatePosition(index, AppliedTerm, AppliedSection.Encode(ApplyHash, ClusterTime, sessions));
+        return new StatePosition(index, AppliedTerm, AppliedSection.Encode(ApplyHash, ClusterTime, sessions, lineage));
     }
 
-    private void Restore(in StatePosition at)
+    private void Restore(in StatePosition at, ulong cluster)
     {
-        (ApplyHash, ClusterTime) = AppliedSection.Decode(at.Section.Span, sessions);
+        (ApplyHash, ClusterTime) = AppliedSection.Decode(at.Section.Span, sessions, out Lineage kept);
+        lineage = kept with { Cluster = cluster, Index = at.Index };
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("P2-forget-sessions-at-restart"))
         {

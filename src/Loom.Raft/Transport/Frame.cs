@@ -61,6 +61,7 @@ internal enum FrameKind : byte
     Feed = 18,
     ReadRequest = 19,
     ReadResponse = 20,
+    NewHistory = 21,
 }
 
 /// <summary>

@@ -27,6 +27,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     private readonly IRecordDirectory directory;
     private AppliedState applied;
     private Func<bool>? hasState;
+    private volatile StoreHistory history = new();
+    private volatile string? historyEndsFor;
     private int installing;
     private int closed;
 
@@ -93,6 +95,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public RevisionWaiters Waiters { get; } = new();
 
+    /// <summary>It has ended before a reader can see the state of the next one.</summary>
+    public StoreHistory History => history;
+
     /// <summary>The watches on this member.</summary>
     public WatchHub Watches { get; }
 
@@ -108,6 +113,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     public AuditFeed? Audit { get; init; }
 
     public bool ObservesMembers => Audit is not null;
+
+    /// <summary>The next state that is installed here is of another history (H3).</summary>
+    public void EndHistoryAtSwitch(string why) => historyEndsFor = why;
 
     /// <summary>Returns when the batch that the applier has in hand is published.</summary>
     public void AwaitBatch()
@@ -315,7 +323,15 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         lock (writer)
         {
             Trimming.EndCaptures("the state that it captured was replaced by a newer one");
-            Hold(new AppliedState(next));
+            if (historyEndsFor is { } why)
+            {
+                EnterNextHistory(new AppliedState(next), why);
+            }
+            else
+            {
+                Hold(new AppliedState(next));
+            }
+
             Audit?.Jump(installation.At.Index, GapReason.Snapshot);
         }
 
@@ -355,6 +371,20 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     /// <summary>For who drives a machine without a node.</summary>
     public void Dispose() => Close();
+
+    private void EnterNextHistory(AppliedState next, string why)
+    {
+        StoreHistory old = history;
+        old.End(why);
+        Tokens.Clear();
+        Watches.EndAll(() => old.WatchEnd(next.Generation.CompactRevision));
+        Hold(next);
+
+        // A watch that began between the two steps may have a revision of the old state.
+        Watches.EndAll(() => old.WatchEnd(next.Generation.CompactRevision));
+        Waiters.Release(long.MaxValue);
+        (history, historyEndsFor) = (new StoreHistory(old.Number + 1), null);
+    }
 
     private void Hold(AppliedState next)
     {

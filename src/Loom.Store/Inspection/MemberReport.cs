@@ -86,6 +86,9 @@ internal sealed record MemberReport
     /// <summary>The newest feature level that all of these observers speak; 0: there is none.</summary>
     public int ObserverLevel { get; set; }
 
+    /// <summary>The cluster of an observer that this member refuses, because it does not continue it. 0: there is none.</summary>
+    public ulong RefusedClusterId { get; set; }
+
     /// <summary>An observer is not among the <see cref="Members"/>, and knows nothing of their connections.</summary>
     public bool IsObserver { get; set; }
 

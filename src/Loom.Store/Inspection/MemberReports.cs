@@ -43,6 +43,7 @@ internal static class MemberReports
             LeaderReadsLastMinute = load.LeaderReads,
             Observers = raft.Observers,
             ObserverLevel = raft.ObserverLevel,
+            RefusedClusterId = raft.RefusedCluster,
             IsObserver = raft.IsObserver,
             SourceId = raft.Source.Value,
             Copy = raft.Snapshot is { } copy ? new CopyReport(copy.Bytes, copy.EstimatedBytes) : null,

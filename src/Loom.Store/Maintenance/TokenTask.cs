@@ -36,8 +36,9 @@ internal sealed class TokenTask(
     /// <param name="stop">The store closes.</param>
     public void Tick(long now, RaftNodeStatus raft, CancellationToken stop)
     {
-        // A state that was taken over brings no entries.
-        machine.Tokens.Advance(raft.ClusterTime);
+        // A state that was taken over brings no entries. An observer without a source may still tell the time of a history
+        // that it has left.
+        machine.Tokens.Advance(raft is { IsObserver: true, NoQuorum: true } ? 0 : raft.ClusterTime);
         if (now < tickAt || !UnderWay.IsCompleted)
         {
             return;

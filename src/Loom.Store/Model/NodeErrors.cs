@@ -51,6 +51,7 @@ internal static class NodeErrors
             RaftErrorCode.NotLeader => LoomErrorCode.NotLeader,
             RaftErrorCode.Corruption => LoomErrorCode.Corruption,
             RaftErrorCode.NoSpace => LoomErrorCode.NoSpace,
+            RaftErrorCode.NewHistory => LoomErrorCode.NewEpoch,
             _ => LoomErrorCode.Failed,
         };
         bool unknown = isWrite && exception.Outcome == WriteOutcome.Unknown;
@@ -62,6 +63,23 @@ internal static class NodeErrors
         return unknown
             ? new OutcomeUnknownException(code, message, exception)
             : new LoomException(code, message, WriteOutcome.NotApplied, exception);
+    }
+
+    public const string ObserverMayHoldMost =
+        "If all members are lost, do not restart the observers: they may hold the newest copy. Save it with loom backup save FILE --endpoints OBSERVER (ILoomMaintenance.OpenBackupAsync), and restore that.";
+
+    /// <param name="problem">What the observer has found at its members' addresses.</param>
+    /// <param name="cause">With the outcome.</param>
+    /// <param name="isWrite">The call has an outcome.</param>
+    public static LoomException NoSource(string problem, RaftException cause, bool isWrite)
+    {
+        bool isUnknown = isWrite && cause.Outcome == WriteOutcome.Unknown;
+        string outcome = isWrite ? $" Outcome of this write: {(isUnknown ? "unknown" : "not applied")}." : "";
+        string text =
+            $"{char.ToUpperInvariant(problem[0])}{problem[1..].TrimEnd('.')}.{outcome} Local reads work. The observer goes on by itself when its cluster returns or is restored. {ObserverMayHoldMost}";
+        return isUnknown
+            ? new OutcomeUnknownException(LoomErrorCode.NoQuorum, text, cause)
+            : new LoomException(LoomErrorCode.NoQuorum, text, WriteOutcome.NotApplied, cause);
     }
 
     public const string ApplyNeedsValue =

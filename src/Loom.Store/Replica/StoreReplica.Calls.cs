@@ -228,7 +228,7 @@ internal sealed partial class StoreReplica
         }
         catch (RaftException exception)
         {
-            throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
+            throw Translate(exception, isWrite: false, cancellationToken);
         }
 
         if (!hasCaughtUp)
@@ -238,6 +238,13 @@ internal sealed partial class StoreReplica
             hasCaughtUp = true;
         }
     }
+
+    /// <summary>The usual advice without a quorum is for a member. An observer knows what the members have told it.</summary>
+    private Exception Translate(RaftException exception, bool isWrite, CancellationToken cancellationToken) =>
+        exception.Code == RaftErrorCode.NoQuorum
+        && node.Status is { IsObserver: true, ClusterId: not 0, Problem: { } problem }
+            ? NodeErrors.NoSource(problem, exception, isWrite)
+            : NodeErrors.Translate(exception, isWrite, cancellationToken);
 
     private LoomErrorCode Stops(Command command) =>
         AlarmRule.Stops(Machine.Current.Alarms, command) is not 0 and var alarm
@@ -280,7 +287,8 @@ internal sealed partial class StoreReplica
         CancellationToken cancellationToken
     )
     {
-        ProposalBody body = CommandWriter.EncodeBody(command);
+        StoreHistory history = (command as TransactionCommand)?.Transaction.History ?? Machine.History;
+        ProposalBody body = CommandWriter.EncodeBody(command) with { History = history.Number };
 
         // The limit is for callers. A small one must not keep leases from ending.
         if (body.Payload.Length > Options.MaxRequestBytes && command is not LeaseExpireCommand)
@@ -306,7 +314,7 @@ internal sealed partial class StoreReplica
             metrics?.Failed(exception.Outcome);
             Observer?.Failed(command, body.Payload.Length, exception, activity);
             _ = activity?.SetStatus(ActivityStatusCode.Error, exception.Message);
-            throw NodeErrors.Translate(exception, isWrite: true, cancellationToken);
+            throw Translate(exception, isWrite: true, cancellationToken);
         }
 
         if (began != 0)
@@ -322,6 +330,7 @@ internal sealed partial class StoreReplica
 
     private async ValueTask WaitForRevisionAsync(long revision, CancellationToken cancellationToken)
     {
+        StoreHistory history = Machine.History;
         RevisionWait wait = Machine.Waiters.Wait(revision) ?? throw NodeErrors.TooManyWaiters(RevisionWaiters.Limit);
         try
         {
@@ -330,6 +339,8 @@ internal sealed partial class StoreReplica
             {
                 await wait.Task.WaitAsync(Options.RequestTimeout, cancellationToken).ConfigureAwait(false);
             }
+
+            history.ThrowIfEnded();
         }
         catch (TimeoutException)
         {

@@ -105,6 +105,12 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>Why the scheduled backups fail. It gives null while they work, or if there are none.</summary>
     public Func<string?> BackupProblem { get; set; } = static () => null;
 
+    /// <summary>Names the backup in which an observer has kept its old state. It gives null if there is none.</summary>
+    public Func<string?> KeptCopy { get; init; } = static () => null;
+
+    /// <inheritdoc cref="IRaftNode.Lineage"/>
+    public Raft.Model.Lineage? Lineage => node.Lineage;
+
     /// <summary>When the newest scheduled backup began, and its keys. It gives null if there is none.</summary>
     public Func<(DateTimeOffset Began, long Keys)?> LastBackup { get; set; } = static () => null;
 
@@ -231,6 +237,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     {
         IReadOnlyList<string> own = Certificates?.Warnings ?? [];
         own = Machine.Records.Damage.Warning is { } damage ? [damage, .. own] : own;
+        own = KeptCopy() is { } kept ? [.. own, kept] : own;
         if (Machine.Current.Import is not null)
         {
             // Backups fail for the same reason.

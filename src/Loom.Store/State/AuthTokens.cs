@@ -52,6 +52,17 @@ internal sealed class AuthTokens
         }
     }
 
+    /// <summary>The state is of another history now, whose cluster time may be earlier.</summary>
+    public void Clear()
+    {
+        lock (gate)
+        {
+            byDigest.Clear();
+            byUse.Clear();
+            Volatile.Write(ref reached, 0);
+        }
+    }
+
     /// <summary>
     /// The log names a token: it was given, or is in use on a member. Its time begins again. The applier.
     /// </summary>

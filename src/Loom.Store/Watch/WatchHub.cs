@@ -133,6 +133,14 @@ internal sealed class WatchHub
     /// <summary>This member applies nothing more.</summary>
     public void Fail(string why) => EndAll(() => WatchEnds.Failed(why));
 
+    public void EndAll(Func<LoomException> why)
+    {
+        lock (gate)
+        {
+            all.EndWith(why);
+        }
+    }
+
     /// <summary>No watch lives longer, and none begins.</summary>
     public void Close()
     {
@@ -387,14 +395,6 @@ internal sealed class WatchHub
         if (all.Remove(watcher) && watcher.IsLive)
         {
             live.Remove(watcher);
-        }
-    }
-
-    private void EndAll(Func<LoomException> why)
-    {
-        lock (gate)
-        {
-            all.EndWith(why);
         }
     }
 }

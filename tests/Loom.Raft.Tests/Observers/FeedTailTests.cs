@@ -63,6 +63,8 @@ internal sealed class FeedTailTests
 
         public Configuration Configuration => throw new NotSupportedException();
 
+        public Raft.Model.Lineage Lineage => throw new NotSupportedException();
+
         public bool IsBusy => false;
 
         public void Capture(Action<CapturedSnapshot?> done)

@@ -87,6 +87,33 @@ internal sealed class ObserverCoreTests
         Assert.That(pair.Completed.Single().Known, Is.EqualTo(WriteOutcome.Unknown));
     }
 
+    [Test]
+    public void NoWriteOfTheOldHistoryIsSentInTheNextOne()
+    {
+        Pair pair = Pair.WithSession();
+        pair.Write(7);
+        pair.Sent.Clear();
+
+        pair.Step(new SourceChanged(MemberId.None), new HistoryLeft(), new SourceChanged(Second));
+        pair.Write(8);
+        _ = pair.Commit(term: 1);
+        pair.Step(pair.Snapshot(), pair.Commit(term: 2));
+        ProposalBody late = new(TallyMachine.Payload(9).AsSpan()) { History = 0 };
+        pair.Step(new ProposalRequested(new(late, long.MaxValue, ProposalPriority.Normal, null)));
+
+        Assert.That(pair.Sent, Is.Empty, "although the next state has the session");
+        Assert.That(
+            pair.Completed.Select(one => (one.Error, one.Known)),
+            Is.EqualTo([
+                (RaftErrorCode.NewHistory, WriteOutcome.Unknown),
+                (RaftErrorCode.NoQuorum, WriteOutcome.NotApplied),
+                (RaftErrorCode.NewHistory, WriteOutcome.NotApplied),
+            ])
+        );
+        pair.Write(10);
+        Assert.That(pair.Sent.Single().Kind, Is.EqualTo(EntryKind.OpenSession));
+    }
+
     private sealed class Pair
     {
         private readonly Applier source = new(new TallyMachine(), new SessionTable());

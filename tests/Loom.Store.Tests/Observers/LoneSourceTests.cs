@@ -16,7 +16,7 @@ internal sealed class LoneSourceTests : IDisposable
     public void Dispose() => Directory.Delete(root, recursive: true);
 
     [Test]
-    public async Task AnObserverServesNoLinearizableReadBesideAMemberThatRunsOnAnOldCopyOfItsDisk()
+    public async Task AnObserverServesNoLostValueBesideAMemberThatRunsOnAnOldCopyOfItsDisk()
     {
         await (await OpenMemberAsync("disk")).DisposeAsync();
         Copy("disk", "copy");
@@ -32,14 +32,10 @@ internal sealed class LoneSourceTests : IDisposable
         await using LoomStore member = await OpenMemberAsync("copy");
         await member.PutAsync("key", "acknowledged");
 
-        await Wait.UntilAsync(
-            () =>
-                observer.Status.Raft is { NoQuorum: true, Problem: { } problem }
-                && problem.Contains("old copy", StringComparison.Ordinal),
-            () => $"{observer.Status.Raft}"
-        );
-        LoomException? refusal = await Assert.CatchAsync<LoomException>(async () => await observer.GetAsync("key"));
-        Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.NoQuorum));
+        // The old state has a higher index than any read index of this member, so it would pass each barrier.
+        string? read = null;
+        await RetryAsync(async () => read = await observer.GetAsync<string>("key"));
+        Assert.That(read, Is.EqualTo("acknowledged"));
     }
 
     [Test]

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Loom.Raft;
 using Loom.Raft.Model;
+using Loom.Raft.Observers;
 using Loom.Raft.Transport;
 
 namespace Loom.Store.Tests.Observers;
@@ -32,9 +33,7 @@ internal sealed class RawObserver : IDisposable
             throw new IOException(response.Reason);
         }
 
-        WireWriter request = Connection.Begin();
-        request.Int64(after);
-        request.Int64(largestWrite);
+        FeedCodec.Encode(Connection.Begin(), new Subscription(after, largestWrite, default, Lineage.Empty.Ancestry));
         Connection.Send(FrameKind.Subscribe);
     }
 

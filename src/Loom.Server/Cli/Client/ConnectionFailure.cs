@@ -28,7 +28,7 @@ internal static class ConnectionFailure
     /// <param name="endpoints">As the user wrote them.</param>
     public static CommandException Translate(LoomException none, IReadOnlyList<string> endpoints)
     {
-        if (none.Code == LoomErrorCode.Failed)
+        if (none.Code == LoomErrorCode.OtherCluster)
         {
             return CommandException.Failure(
                 "the next endpoint belongs to another cluster than the member at which the command began",

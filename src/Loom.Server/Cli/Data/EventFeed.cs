@@ -49,7 +49,7 @@ internal sealed class EventFeed(CommandClient members, WatchQuery query) : IAsyn
             ThrowIfLost();
             return [];
         }
-        catch (WatchCompactedException gone)
+        catch (WatchCompactedException gone) when (gone.Code == LoomErrorCode.Compacted)
         {
             throw new HistoryGoneException(Next, gone.CompactRevision.Number);
         }

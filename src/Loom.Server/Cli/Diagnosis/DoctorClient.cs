@@ -45,6 +45,11 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
             cluster = await GatherAsync(followed, cluster);
         }
 
+        if (cluster is { IsOfObserver: true } && visits.Any(visit => visit.Facts.IsStranded))
+        {
+            return new Observations([.. visits.Select(visit => visit.Facts)], null);
+        }
+
         if (cluster is { IsOfObserver: true })
         {
             throw followed.FirstOrDefault(visit => visit.Refusal is not null)?.Refusal
@@ -134,7 +139,10 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
                     : EndpointState.HasNoData,
                 greeting.ClusterId == 0 ? null : $"{greeting.ClusterId:x}",
                 greeting.Problem
-            );
+            )
+            {
+                IsStranded = greeting is { IsObserver: true, NoQuorum: true, AppliedIndex: > 0, SourceId: 0 },
+            };
         }
         catch (CommandException failure)
         {

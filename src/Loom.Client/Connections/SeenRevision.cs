@@ -1,7 +1,7 @@
-namespace Loom.Client.Calls;
+namespace Loom.Client.Connections;
 
 /// <summary>
-/// The newest revision in any response to this client. Each read waits for it. So a client sees its own writes and
+/// The newest revision in any response of one history. Each read waits for it. So a client sees its own writes and
 /// never goes back, as a replica does, also after a change of server. Records, jobs and locks rely on that.
 /// </summary>
 internal sealed class SeenRevision

@@ -1,0 +1,86 @@
+using System.Globalization;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Translation;
+using Loom.Raft.Model;
+using Loom.Store;
+using Loom.Store.Model;
+using Microsoft.Extensions.Primitives;
+
+namespace Loom.AspNetCore.Etcd;
+
+/// <summary>
+/// Serves a call of Loom.Client only in the history that the client has seen, and tells it how far the response
+/// reaches (H1). Another cluster may have taken the address, or stand behind the same load balancer. etcd's clients
+/// name no cluster, and are not checked.
+/// </summary>
+internal sealed class ClientPositions(ILoomReplica store)
+{
+    /// <returns>The history in which the call begins. Null: the caller has named no cluster.</returns>
+    /// <exception cref="LoomException">Failed: the caller means another cluster. Or this replica cannot tell now.</exception>
+    /// <exception cref="RpcException">The cluster has lost what the caller has seen. The trailers have its position.</exception>
+    public ValueTask<StoreHistory?> EnterAsync(ServerCallContext context)
+    {
+        IHeaderDictionary headers = context.GetHttpContext().Request.Headers;
+        return headers.TryGetValue(CallMetadata.Cluster, out StringValues cluster)
+            ? CheckAsync(cluster.ToString(), headers[CallMetadata.Position].ToString())
+            : default;
+    }
+
+    /// <summary>Behind a read or a write: the position that covers it. Null: there is none to tell.</summary>
+    /// <exception cref="LoomException">NewEpoch: this observer has left the history meanwhile.</exception>
+    public string? After(StoreHistory history)
+    {
+        Lineage? own = store.Lineage();
+        return history.HasEnded
+                ? throw new OutcomeUnknownException(
+                    LoomErrorCode.NewEpoch,
+                    $"{history.Reason}. That happened during this call. Read the keys again."
+                )
+            : own is { Cluster: not 0 } ? own.Position.ToString()
+            : null;
+    }
+
+    private async ValueTask<StoreHistory?> CheckAsync(string cluster, string position)
+    {
+        StoreHistory history = store.History();
+        Lineage own = Require(cluster);
+        HistoryPosition seen =
+            position.Length == 0
+                ? default
+                : HistoryPosition.Parse(position)
+                    ?? throw new LoomException(
+                        LoomErrorCode.InvalidRequest,
+                        $"The metadata {CallMetadata.Position} holds no position. Nothing was applied."
+                    );
+        if (own.Contains(seen))
+        {
+            return history;
+        }
+
+        // This replica may only be behind the client's last server.
+        await store.ConfirmAsync(CancellationToken.None);
+        own = Require(cluster);
+        if (own.Contains(seen))
+        {
+            return history;
+        }
+
+        RpcException lost = EtcdError.From(new(LoomErrorCode.NewEpoch, HistoryEnd.Why(own.Cluster, own.Cluster)));
+        lost.Trailers.Add(CallMetadata.Position, own.Position.ToString());
+        throw lost;
+    }
+
+    private Lineage Require(string cluster)
+    {
+        Lineage own = store.Lineage() ?? throw Refusals.ToException(LoomErrorCode.StateAwaited);
+        return
+            ulong.TryParse(cluster, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
+            && id == (own.Cluster == 0 ? store.Status.Raft.ClusterId : own.Cluster)
+            ? own
+            : throw new LoomException(
+                LoomErrorCode.Failed,
+                "This server is not in the cluster that the client means. Nothing was applied. Check the client's endpoints."
+            );
+    }
+}

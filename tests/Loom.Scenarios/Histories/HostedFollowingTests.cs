@@ -1,0 +1,153 @@
+using System.Collections.Concurrent;
+using System.Text;
+using System.Text.RegularExpressions;
+using Google.Protobuf;
+using Grpc.Net.Client;
+using Loom.Scenarios.Processes;
+using Loom.Store;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+using static Loom.Scenarios.Histories.Site;
+using Wire = Loom.Client.Protos.Etcd;
+
+namespace Loom.Scenarios.Histories;
+
+/// <summary>Goal: what runs on a store begins anew after a restore, in an application and in the node (H3).</summary>
+[NonParallelizable]
+[Category(Tier.Slow)]
+public sealed class HostedFollowingTests
+{
+    [TestCase(true)]
+    [TestCase(false)]
+    public async Task Workers_leader_services_and_configuration_begin_anew(bool isObserver)
+    {
+        await using Site site = await OneAsync();
+        LoomClient other = await site.ConnectAsync();
+        await PutAsync(other, "config/level", "kept");
+        Runs runs = new();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton(runs);
+
+        // The leases outlast the test. So only the end of the history can end the claims, and only their holder frees them.
+        (isObserver ? builder.Services.AddLoom(site.Configure) : builder.Services.AddLoomClient(site.Configure))
+            .AddConfiguration(builder.Configuration, "config/")
+            .AddLeaderService<Leading>("boss", options => options.TimeToLive = TimeSpan.FromHours(1))
+            .AddJobWorker<Working>("work", options => options.TimeToLive = TimeSpan.FromHours(1));
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        await new LoomJobs(other, "work").EnqueueAsync("long"u8.ToArray());
+        await Wait.UntilAsync(() => runs.Contains("leads in 0") && runs.Contains("long in 0"));
+        string backup = site.Save();
+        await PutAsync(other, "config/level", "lost");
+        await Wait.UntilAsync(() => builder.Configuration["level"] == "lost");
+
+        site.Restore(backup);
+        await site.Cluster.ServeAsync();
+
+        await Wait.UntilAsync(() => builder.Configuration["level"] == "kept");
+
+        // For its next claim the worker revokes its lost lease, which frees the job that the backup has as running.
+        await KeysAsync(other, "config/");
+        await new LoomJobs(other, "work").EnqueueAsync("next"u8.ToArray());
+        await Wait.UntilAsync(
+            () => runs.Contains("leads in 1") && runs.Contains("long in 1"),
+            () => string.Join(", ", runs)
+        );
+        Assert.That(runs, Is.SupersetOf(["lead of 0 ended", "job of 0 ended"]));
+        await PutAsync(other, "config/level", "new");
+        await Wait.UntilAsync(() => builder.Configuration["level"] == "new");
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task The_advice_of_the_doctor_saves_what_only_an_observer_has()
+    {
+        await using Site site = await OneAsync();
+        string url = $"http://127.0.0.1:{FreePorts.Take()}";
+        using WatchedProcess observer = NodeProgram.Serve(
+            site.Cluster.Root,
+            [
+                "--exit-with-stdin",
+                "--observer",
+                .. (string[])["--seeds", site.Cluster.Members[0].PeerUrl, "--listen-client-urls", url],
+                .. (string[])["--initial-cluster-token", ProcessCluster.Token, "--data-dir", site.Observers],
+            ]
+        );
+        await observer.WaitUntilReadyAsync();
+        await site.Cluster.EnableAuthAsync("ann", "pw", "k/");
+        string root = $"root:{site.Cluster.RootPassword}";
+        LoomClient client = await site.ConnectAsync(options =>
+            (options.Endpoints, options.FollowMembers, options.User, options.Password) = ([url], false, "ann", "pw")
+        );
+        Revision newest = await PutAsync(client, "k/newest");
+
+        // A client of etcd that does not ask for a leader.
+        using GrpcChannel channel = GrpcChannel.ForAddress(url);
+        string token = (await client.Auth.AuthenticateAsync("ann", "pw")).Text;
+        using var watch = new Wire.Watch.WatchClient(channel).Watch([new("token", token)]);
+        await watch.RequestStream.WriteAsync(
+            new() { CreateRequest = new() { Key = ByteString.CopyFromUtf8("k/newest") } }
+        );
+        Assert.That(
+            await watch.ResponseStream.MoveNext(CancellationToken.None)
+                && watch.ResponseStream.Current is { Created: true, Canceled: false }
+        );
+
+        site.NewDirectories();
+        string advice = await Wait.UntilAsync(
+            () => Task.FromResult(Try("doctor", "--endpoints", url, "--user", root)),
+            said => said.Contains("observer-stranded", StringComparison.Ordinal)
+        );
+        string file = Path.Combine(site.Cluster.Root, "observer.backup");
+        string command = Regex.Match(Regex.Replace(advice, @"\s+", " "), @"loom (backup save [^.]*)\.").Groups[1].Value;
+        Cli([
+            .. command
+                .Split(' ')
+                .Select(word =>
+                    word switch
+                    {
+                        "FILE" => file,
+                        "OBSERVER" => url,
+                        _ => word,
+                    }
+                ),
+            "--user",
+            root,
+        ]);
+        site.Restore(file);
+        site.Cluster.Start(site.Cluster.Members[0]);
+
+        await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Wait.Timeout);
+        Assert.That(watch.ResponseStream.Current.CompactRevision, Is.GreaterThan(newest.Number));
+        Assert.That(await KeysAsync(client, "k/"), Is.EqualTo(["k/newest"]));
+        await PutAsync(client, "k/after");
+        Assert.That(Directory.GetFiles(site.Observers), Is.Empty, "the backup had all that the observer had");
+    }
+
+    private sealed class Runs : ConcurrentQueue<string>;
+
+    private sealed class Leading(Runs runs) : ILeaderService
+    {
+        public async Task RunAsync(LockHandle lead, CancellationToken cancellationToken)
+        {
+            runs.Enqueue($"leads in {lead.Token.Epoch}");
+            await Task.Delay(Timeout.Infinite, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            runs.Enqueue($"lead of {lead.Token.Epoch} ended");
+        }
+    }
+
+    private sealed class Working(Runs runs) : IJobHandler
+    {
+        public async Task RunAsync(JobClaim job, CancellationToken cancellationToken)
+        {
+            runs.Enqueue($"{Encoding.UTF8.GetString(job.Payload.Span)} in {job.Token.Epoch}");
+            await Task.Delay(Timeout.Infinite, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            runs.Enqueue($"job of {job.Token.Epoch} ended");
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+}
