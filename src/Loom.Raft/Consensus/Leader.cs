@@ -74,7 +74,8 @@ internal sealed class Leader
 
     public ReadOnlySpan<Progress> Members => replicator.Members;
 
-    public long RetainFrom => replicator.RetainFrom();
+    /// <inheritdoc cref="Replicator.Pins"/>
+    public IEnumerable<long> Pins => replicator.Pins;
 
     /// <summary>
     /// The term begins with an entry of its own: only by it can the entries of former terms be known to be committed

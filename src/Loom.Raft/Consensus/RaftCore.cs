@@ -179,11 +179,8 @@ internal sealed class RaftCore
     /// </summary>
     public bool IsConfirmed => state.Role == RaftRole.Leader && leader.IsConfirmed;
 
-    /// <summary>
-    /// On a leader: the log must keep what follows this index, for a member that collects a snapshot, or catches
-    /// up behind one (S4); long.MaxValue: nothing is kept for that.
-    /// </summary>
-    public long RetainFrom => state.Role == RaftRole.Leader ? leader.RetainFrom : long.MaxValue;
+    /// <inheritdoc cref="Replicator.Pins"/>
+    public IEnumerable<long> Pins => state.Role == RaftRole.Leader ? leader.Pins : [];
 
     /// <summary>This member's read lease. Where it has none, the lease has ended (G4).</summary>
     public HeldLease ReadLease => state.Role == RaftRole.Leader ? leader.ReadLease : follower.ReadLease;

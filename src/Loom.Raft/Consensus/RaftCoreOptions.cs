@@ -42,7 +42,7 @@ internal sealed record RaftCoreOptions
 
     /// <summary>
     /// How long a leader keeps its log for a member that is collecting a snapshot (S4), see
-    /// <see cref="RaftCore.RetainFrom"/>.
+    /// <see cref="RaftCore.Pins"/>.
     /// </summary>
     public long SnapshotPinNanoseconds { get; init; } = 600_000_000_000;
 

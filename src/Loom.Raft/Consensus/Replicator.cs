@@ -203,22 +203,13 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         );
     }
 
-    /// <summary>
-    /// The least index that a member with a snapshot needs, while its time lasts (S4); long.MaxValue: none.
-    /// </summary>
-    public long RetainFrom()
-    {
-        long index = long.MaxValue;
-        foreach (Progress member in members)
-        {
-            if (member.PinnedIndex > 0 && state.Now - member.PinnedAt <= state.Options.SnapshotPinNanoseconds)
-            {
-                index = Math.Min(index, member.PinnedIndex);
-            }
-        }
-
-        return index;
-    }
+    /// <summary>For each member with a snapshot, the index from which it needs this log, while its time lasts (S4).</summary>
+    public IEnumerable<long> Pins =>
+        members
+            .Where(member =>
+                member.PinnedIndex > 0 && state.Now - member.PinnedAt <= state.Options.SnapshotPinNanoseconds
+            )
+            .Select(member => member.PinnedIndex);
 
     /// <summary>
     /// Starts a confirmation round. To all at each heartbeat; to the voters alone when reads wait for it.

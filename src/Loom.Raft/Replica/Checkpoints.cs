@@ -70,7 +70,7 @@ internal sealed class Checkpoints(
     private void CutLog(long now, long applied)
     {
         core.Peers(peers);
-        long limit = retention.Limit(now, PreviousIndex, applied, log, peers, core.RetainFrom);
+        long limit = retention.Limit(now, PreviousIndex, applied, log, peers, core.Pins);
         if (limit > log.BaseIndex)
         {
             consensus.Step(now, new TruncateLog(limit));

@@ -24,14 +24,14 @@ internal sealed class LogRetention(ReplicaOptions options)
     /// <param name="applied">Everything up to here is applied here.</param>
     /// <param name="log">The log.</param>
     /// <param name="peers">On a leader: the others. Elsewhere empty.</param>
-    /// <param name="pinned">The least index that such a member needs; long.MaxValue: there is none.</param>
+    /// <param name="pins">The index that each such member needs. One that is beyond the bound costs the others nothing.</param>
     public long Limit(
         long now,
         long previous,
         long applied,
         IReplicaLog log,
         IReadOnlyList<PeerView> peers,
-        long pinned
+        IEnumerable<long> pins
     )
     {
 #if LOOM_MUTATIONS
@@ -55,7 +55,11 @@ internal sealed class LogRetention(ReplicaOptions options)
             }
         }
 
-        limit = Keep(limit, pinned, log, options.MaxPinnedBytes);
+        foreach (long pinned in pins)
+        {
+            limit = Keep(limit, pinned, log, options.MaxPinnedBytes);
+        }
+
         return Math.Max(log.BaseIndex, limit);
     }
 

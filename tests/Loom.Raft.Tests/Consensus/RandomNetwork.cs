@@ -299,7 +299,7 @@ internal sealed class RandomNetwork
     private void ActOnSnapshots(int at)
     {
         CoreNode node = nodes[at];
-        long most = Math.Min(Math.Min(node.Core.Commit, node.Log.DurableIndex), node.Core.RetainFrom);
+        long most = node.Core.Pins.Append(Math.Min(node.Core.Commit, node.Log.DurableIndex)).Min();
         switch (random.Below(4))
         {
             case 0 when most > node.Log.BaseIndex:

@@ -348,7 +348,7 @@ internal sealed class Transcript
     private void Status(CoreNode n) =>
         response.Append(
             CultureInfo.InvariantCulture,
-            $"{n.Id}: {n.Core.Role} t{n.Core.Term} leader {n.Core.Leader} commit {n.Core.Commit} last {n.Log.LastIndex} durable {n.Log.DurableIndex} configuration {n.Core.Configurations[^1].Index}{(n.Log.BaseIndex > 0 ? $" base {n.Log.BaseIndex}/{n.Log.TermAt(n.Log.BaseIndex)}" : "")}{(n.Core.RetainFrom < long.MaxValue ? $" keeps from {n.Core.RetainFrom}" : "")}\n"
+            $"{n.Id}: {n.Core.Role} t{n.Core.Term} leader {n.Core.Leader} commit {n.Core.Commit} last {n.Log.LastIndex} durable {n.Log.DurableIndex} configuration {n.Core.Configurations[^1].Index}{(n.Log.BaseIndex > 0 ? $" base {n.Log.BaseIndex}/{n.Log.TermAt(n.Log.BaseIndex)}" : "")}{(n.Core.Pins.Any() ? $" keeps from {n.Core.Pins.Min()}" : "")}\n"
         );
 
     private CoreNode Node(string id) => nodes[Number(id) - 1];

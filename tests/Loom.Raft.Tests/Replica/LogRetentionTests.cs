@@ -11,7 +11,6 @@ namespace Loom.Raft.Tests.Replica;
 /// </summary>
 public sealed class LogRetentionTests
 {
-    private const long Never = long.MaxValue;
     private static readonly ReplicaOptions Options = new()
     {
         Id = new MemberId(1),
@@ -92,16 +91,17 @@ public sealed class LogRetentionTests
     public void A_snapshot_under_way_keeps_the_log_up_to_a_larger_bound()
     {
         log.TruncateBelow(300);
-        Assert.That(Limit(pinned: 450), Is.EqualTo(450));
-        Assert.That(Limit(pinned: 390), Is.EqualTo(900), "6100 bytes");
+        Assert.That(Limit(pins: [450]), Is.EqualTo(450));
+        Assert.That(Limit(pins: [390]), Is.EqualTo(900), "6100 bytes");
+        Assert.That(Limit(pins: [200, 390, 450]), Is.EqualTo(450), "each member counts by itself");
     }
 
     private long Limit(
         long previous = 900,
         ReplicaOptions? options = null,
-        long pinned = Never,
+        long[]? pins = null,
         params PeerView[] peers
-    ) => new LogRetention(options ?? Options).Limit(0, previous, 1000, log, peers, pinned);
+    ) => new LogRetention(options ?? Options).Limit(0, previous, 1000, log, peers, pins ?? []);
 
     private static PeerView Peer(long match, long heard = 0, bool replicating = true, bool needsSnapshot = false) =>
         new(new MemberId(2), match, match + 1, heard, 0, replicating && !needsSnapshot, needsSnapshot, Forgot: false);
