@@ -65,17 +65,11 @@ public sealed class LostDirectoryTests
         );
 
     [Test]
-    public Task A_flipped_bit_in_the_log_is_put_aside_and_the_member_is_whole_by_itself() =>
+    public Task A_log_that_has_lost_its_synced_end_is_put_aside_and_the_member_is_whole_by_itself() =>
         RunAsync(16, FollowerAsync, (_, victim) =>
         {
             victim.Kill();
-            string segment = Directory
-                .GetFiles(Path.Combine(victim.DataDirectory, "raft"), "*.log")
-                .Order(StringComparer.Ordinal)
-                .First();
-            byte[] bytes = File.ReadAllBytes(segment);
-            bytes[bytes.AsSpan().LastIndexOfAnyExcept((byte)0) / 2] ^= 8;
-            File.WriteAllBytes(segment, bytes);
+            File.Delete(Path.Combine(victim.DataDirectory, "raft", "synced"));
             return Task.CompletedTask;
         });
 

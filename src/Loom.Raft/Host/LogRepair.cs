@@ -35,13 +35,14 @@ internal sealed class LogRepair(HostContext context, MemberPeers peers, DamagedL
             string[] silent = AskAll(cancellationToken);
 
             // A copy is better than a higher base, which the checkpoint before the newest may not reach.
-            if (damaged.IsRepairable && (silent.Length == 0 || waited > election))
+            bool hasHeardAll = silent.Length == 0 || waited > 5 * election;
+            if (damaged.IsRepairable && hasHeardAll)
             {
                 return null;
             }
 
             bool isLate = waited > context.Settings.SeekLimit.Ticks * 100;
-            bool canRejoin = peers.Formation.HeardOfLeader && (silent.Length == 0 || waited > 5 * election);
+            bool canRejoin = peers.Formation.HeardOfLeader && hasHeardAll;
             if (canRejoin || isLate || peers.IsAlone || peers.Formation.Accusation is not null)
             {
                 return peers.IsAlone || (silent.Length > 0 && isLate && !canRejoin)

@@ -186,6 +186,7 @@ internal sealed class MemberStart : IDisposable
     /// <summary>Ends with an open log, or with a directory that must not be used.</summary>
     private void RepairLog(DamagedLog damaged, CorruptionException met, CancellationToken cancellationToken)
     {
+        bool knewMembers = damaged.Configurations.Count == damaged.State.Configurations.Count;
         damaged.Cover(machine.FindCheckpoint());
         LogRepair repair = new(context, peers, damaged, met);
         CorruptionException? lacking = repair.Gather(() => Check(cancellationToken), cancellationToken);
@@ -204,7 +205,11 @@ internal sealed class MemberStart : IDisposable
         {
             directory.Suspect(directory.MayRejoin ? lacking : throw lacking);
         }
-        IntroduceAnew(found);
+        // Otherwise the connections stay: the others may be repairing their logs over them.
+        if (found is null || !knewMembers)
+        {
+            IntroduceAnew(found);
+        }
     }
 
     /// <summary>

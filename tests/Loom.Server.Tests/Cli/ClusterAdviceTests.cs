@@ -159,10 +159,7 @@ internal sealed class ClusterAdviceTests
                 );
             }
 
-            string log = Directory.GetFiles(Path.Combine(data, "raft"), "*.log")[0];
-            byte[] bytes = await File.ReadAllBytesAsync(log);
-            bytes[20] ^= 0xFF;
-            await File.WriteAllBytesAsync(log, bytes);
+            File.Delete(Path.Combine(data, "raft", "synced"));
             CommandRun verify = await CommandRun.OfAsync("verify", data);
             Assert.That(verify.Code, Is.EqualTo(1));
             Assert.That(verify.Output, Does.Contain("Restore a backup"));

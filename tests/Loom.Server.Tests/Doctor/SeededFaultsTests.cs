@@ -101,7 +101,7 @@ internal sealed class SeededFaultsTests
         Issue("south", TimeSpan.FromDays(1));
 
         // 176 MiB leave less than 128 MiB beside the records, whatever the process uses at the moment.
-        Dictionary<string, string> environment = new(WrongClock("+90s")) { ["DOTNET_GCHeapHardLimit"] = "B000000" };
+        Dictionary<string, string> environment = new(WrongDate.By("+90s")) { ["DOTNET_GCHeapHardLimit"] = "B000000" };
         await cluster.SeedAsync(
             () =>
             {
@@ -251,16 +251,4 @@ internal sealed class SeededFaultsTests
             },
             size => size >= bytes
         );
-
-    /// <summary>Only the wall clock is moved, as by a wrong time server.</summary>
-    internal static Dictionary<string, string> WrongClock(string offset) =>
-        new()
-        {
-            ["LD_PRELOAD"] = Interop
-                .Run(Interop.Require("faketime", "faketime"), ["-m", "-f", offset, "printenv", "LD_PRELOAD"])
-                .Trim(),
-            ["FAKETIME"] = offset,
-            ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
-            ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
-        };
 }
