@@ -1,0 +1,48 @@
+using System.Globalization;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios.Drills;
+
+/// <summary>
+/// Disasters on real processes, with a fleet under load. An <see cref="Operator"/> does only what Loom advises, until the
+/// doctor is content. Then all is audited. LOOM_DRILLS=FIRST-LAST runs other seeds.
+/// </summary>
+[Parallelizable(ParallelScope.Children)]
+[Category(Tier.Slow)]
+public sealed class DrillTests
+{
+    private static IEnumerable<int> Seeds =>
+        Environment
+            .GetEnvironmentVariable("LOOM_DRILLS")
+            ?.Split('-')
+            .Select(one => int.Parse(one, CultureInfo.InvariantCulture))
+            .ToArray()
+            is [int first, int last]
+            ? Enumerable.Range(first, last - first + 1)
+            : Enumerable.Range(0, TestRun.IsThorough ? 2 * Disasters.Kinds : 4);
+
+    [TestCaseSource(nameof(Seeds))]
+    public async Task The_advice_of_Loom_leads_back_to_a_cluster_with_all_that_had_a_copy(int seed)
+    {
+        await using Site site = new();
+        try
+        {
+            await site.StartAsync();
+            Disasters disasters = new(site, seed);
+            await disasters.PrepareAsync();
+            await disasters.StrikeAsync();
+            await new Operator(site).WorkAsync();
+            await site.Fleet.AuditAsync(site.Cluster);
+        }
+        catch (Exception e) when (e is not IgnoreException)
+        {
+            site.Note($"the drill has failed\n{site.Cluster.Outputs()}\n== observer\n{site.Observer.Tail()}");
+            throw;
+        }
+        finally
+        {
+            await TestContext.Out.WriteLineAsync(site.Journal);
+        }
+    }
+}

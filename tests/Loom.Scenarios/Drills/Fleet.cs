@@ -1,0 +1,189 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Loom.Store;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios.Drills;
+
+/// <summary>
+/// Two clients that write new keys and mirror all keys through a watch: one calls the members, one the observer. Neither is
+/// ever restarted. A mirror begins anew only after an error, so a silent gap shows at the end.
+/// </summary>
+internal sealed class Fleet(string[] members, string observer) : IAsyncDisposable
+{
+    private static readonly KeyRange All = KeyRange.Prefix("d/");
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+
+    private readonly LoomClient[] clients = [Connect(members), Connect(observer)];
+    private readonly ConcurrentDictionary<int, long> acknowledged = [];
+    private readonly ConcurrentDictionary<string, bool> excusedKeys = [];
+    private readonly ConcurrentDictionary<string, long>[] mirrors =
+    [
+        [],
+        [],
+    ];
+    private readonly int[] lastWritten = [0, 0];
+    private readonly List<(int BegunBy, long Kept)> losses = [];
+    private readonly CancellationTokenSource stopWriting = new();
+    private readonly CancellationTokenSource stop = new();
+    private Task writers = Task.CompletedTask;
+    private Task watchers = Task.CompletedTask;
+    private int begun;
+
+    public static string KeyOf(int number) => $"d/{number:d6}";
+
+    public static byte[] ValueOf(int number) =>
+        Encoding.ASCII.GetBytes($"<value {number:d6}>".PadRight(100 + (number % 300), '.'));
+
+    /// <summary>The numbers of the keys that were acknowledged up to a revision, the newest first.</summary>
+    public int[] WrittenBy(long revision) =>
+        [.. acknowledged.Where(one => one.Value <= revision).Select(one => one.Key).OrderDescending()];
+
+    /// <summary>Writes so many keys, and then goes on writing slowly.</summary>
+    public async Task StartAsync(int keys)
+    {
+        watchers = Task.WhenAll(
+            clients.Select((_, i) => Task.Run(() => RepeatAsync(() => MirrorAsync(i), stop.Token)))
+        );
+        await Parallel.ForAsync(0, keys, new ParallelOptions { MaxDegreeOfParallelism = 64 }, async (_, _) =>
+            await TryAsync(() => WriteAsync(0))
+        );
+        writers = Task.WhenAll(
+            clients.Select((_, i) => Task.Run(() => RepeatAsync(() => WriteAsync(i), stopWriting.Token)))
+        );
+    }
+
+    /// <summary>Waits until each client has written a key that it began after this call.</summary>
+    public Task UntilWritesAsync(int more = 1)
+    {
+        int goal = Volatile.Read(ref begun) + more;
+        return Wait.UntilAsync(() => lastWritten.All(number => number >= goal), "both clients write");
+    }
+
+    /// <summary>Of the writes so far, only those up to this revision still have a copy.</summary>
+    public void Excuse(long kept) => losses.Add((Volatile.Read(ref begun), kept));
+
+    /// <summary>The value of this key has no copy on any member.</summary>
+    public void ExcuseKey(int number) => excusedKeys[KeyOf(number)] = true;
+
+    public bool IsExcused(string key) => excusedKeys.ContainsKey(key);
+
+    /// <summary>The doctor has just said that all is well.</summary>
+    public async Task AuditAsync(ProcessCluster cluster)
+    {
+        foreach (MemberProcess member in cluster.Members)
+        {
+            await using LoomClient direct = Connect(member.ClientUrl);
+            int[] owed = [.. acknowledged.Where(IsOwed).Select(one => one.Key)];
+            await direct.PutAsync("audit", member.Name);
+            Dictionary<string, KeyValue> stored = await ReadAsync(direct);
+            Assert.That(
+                owed.Where(number =>
+                    stored.GetValueOrDefault(KeyOf(number))?.Value.Span.SequenceEqual(ValueOf(number)) != true
+                ),
+                Is.Empty,
+                $"acknowledged writes that {member.Name} lacks"
+            );
+        }
+
+        await UntilWritesAsync();
+        await stopWriting.CancelAsync();
+        await writers;
+        for (int i = 0; i < clients.Length; i++)
+        {
+            (LoomClient client, ConcurrentDictionary<string, long> mirror) = (clients[i], mirrors[i]);
+            _ = await Wait.UntilAsync(
+                async () => Differences(await ReadAsync(client), mirror),
+                keys => keys.Length == 0,
+                keys => $"the watch of client {i} is wrong about {keys.Length} keys, such as {keys[0]}"
+            );
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await stopWriting.CancelAsync();
+        await stop.CancelAsync();
+        await Task.WhenAll(writers, watchers);
+        await Task.WhenAll(clients.Select(client => client.DisposeAsync().AsTask()));
+        stopWriting.Dispose();
+        stop.Dispose();
+    }
+
+    private static LoomClient Connect(params string[] endpoints) =>
+        new(
+            new LoomClientOptions
+            {
+                Endpoints = endpoints,
+                FollowMembers = false,
+                RequestTimeout = TimeSpan.FromSeconds(20),
+            }
+        );
+
+    private static string Text(KeyValue pair) => Encoding.ASCII.GetString(pair.Key.Span);
+
+    private static async Task<Dictionary<string, KeyValue>> ReadAsync(LoomClient client) =>
+        (await client.RangeAsync(new RangeQuery(All))).Pairs.ToDictionary(Text);
+
+    private static string[] Differences(
+        Dictionary<string, KeyValue> stored,
+        ConcurrentDictionary<string, long> mirror
+    ) =>
+        [
+            .. stored
+                .Keys.Union(mirror.Keys)
+                .Where(key => stored.GetValueOrDefault(key)?.ModRevision.Number != mirror.GetValueOrDefault(key)),
+        ];
+
+    private static async Task RepeatAsync(Func<Task> step, CancellationToken until)
+    {
+        while (!until.IsCancellationRequested)
+        {
+            await TryAsync(step);
+            await Task.Delay(Pause, CancellationToken.None);
+        }
+    }
+
+    private static async Task TryAsync(Func<Task> step)
+    {
+        try
+        {
+            await step();
+        }
+        catch (Exception e) when (e is LoomException or OperationCanceledException)
+        {
+            // An error is never silent. The audit looks for what failed without one.
+        }
+    }
+
+    private bool IsOwed(KeyValuePair<int, long> write) =>
+        !IsExcused(KeyOf(write.Key)) && losses.All(loss => write.Key > loss.BegunBy || write.Value <= loss.Kept);
+
+    private async Task WriteAsync(int client)
+    {
+        int number = Interlocked.Increment(ref begun);
+        Revision written = await clients[client]
+            .PutAsync(Encoding.ASCII.GetBytes(KeyOf(number)), ValueOf(number), 0, stopWriting.Token);
+        acknowledged[number] = written.Number;
+        Volatile.Write(ref lastWritten[client], number);
+    }
+
+    private async Task MirrorAsync(int client)
+    {
+        ConcurrentDictionary<string, long> mirror = mirrors[client];
+        RangeResult first = await clients[client].RangeAsync(new RangeQuery(All), stop.Token);
+        mirror.Clear();
+        first.Pairs.ToList().ForEach(pair => mirror[Text(pair)] = pair.ModRevision.Number);
+        await foreach (WatchBatch batch in clients[client].WatchAsync(All, first.Revision.Next, stop.Token))
+        {
+            foreach (WatchEvent change in batch.Events)
+            {
+                _ = mirror.TryRemove(Text(change.Pair), out _);
+                _ =
+                    change.Kind == WatchEventKind.Delete
+                    || mirror.TryAdd(Text(change.Pair), change.Pair.ModRevision.Number);
+            }
+        }
+    }
+}

@@ -1,0 +1,223 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios.Drills;
+
+/// <summary>
+/// Knows nothing of the disaster. It starts members that are down, reads what the doctor says, and runs the commands that
+/// stand in that text. Where the text names no command, it waits.
+/// </summary>
+internal sealed partial class Operator(Site site)
+{
+    // These are about the machine of the test.
+    private const string Ignored =
+        "disk-slow,disk-low,data-not-local,data-in-memory,memory-low,file-limit-low,link-slow";
+
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(4);
+
+    private readonly ProcessCluster cluster = site.Cluster;
+    private string said = "";
+
+    private string Endpoints => string.Join(',', cluster.Members.Select(member => member.Endpoint));
+
+    /// <summary>Ends when the doctor has no warning, also after it has read every record.</summary>
+    public async Task WorkAsync()
+    {
+        for (Stopwatch worked = Stopwatch.StartNew(); worked.Elapsed < Limit; await Task.Delay(500))
+        {
+            StartStopped();
+            (bool isWell, Finding[] findings) = await ExamineAsync();
+            if (isWell && (await site.RunAsync("doctor", "--hashes", "--endpoints", Endpoints)).Code == 0)
+            {
+                return;
+            }
+
+            foreach (Finding finding in findings)
+            {
+                if (await FollowAsync(finding))
+                {
+                    break;
+                }
+            }
+        }
+
+        Assert.Fail($"The advice leads nowhere:\n{said}");
+    }
+
+    [GeneratedRegex("""(?<=")d/\d+(?=")""")]
+    private static partial Regex Key();
+
+    [GeneratedRegex(@"--lost ([\w,]+)")]
+    private static partial Regex Lost();
+
+    [GeneratedRegex(@"for (\w+), copy (\S+) to its machine, and run there: loom (backup restore .*)")]
+    private static partial Regex RestoreOfMember();
+
+    private static bool Names(Finding finding, string advice) =>
+        $"{finding.Seen} {finding.Fix}".Contains(advice, StringComparison.Ordinal);
+
+    private void StartStopped()
+    {
+        foreach (MemberProcess member in cluster.Members.Where(member => !member.IsRunning))
+        {
+            site.Note($"starts {member.Name}{(member.ShouldRun ? $", which has ended: {member.Tail(1)}" : "")}");
+            cluster.Start(member);
+        }
+    }
+
+    private async Task<(bool, Finding[])> ExamineAsync()
+    {
+        CommandRun run = await CommandRun.OfAsync(
+            "doctor",
+            "-o",
+            "json",
+            "--wait",
+            "5s",
+            "--ignore",
+            Ignored,
+            "--endpoints",
+            Endpoints
+        );
+        Finding[] findings =
+            run.Output.Length == 0
+                ? []
+                : JsonSerializer.Deserialize<Report>(run.Output, JsonSerializerOptions.Web)!.Findings;
+        string now =
+            run.Error + string.Join('\n', findings.Select(one => $"          {one.Severity} {one.Code}: {one.Seen}"));
+        if (now != said)
+        {
+            site.Note($"the doctor exits with {run.Code}\n{said = now}".TrimEnd());
+        }
+
+        return (run.Code == 0, findings);
+    }
+
+    /// <summary>False: the finding asks for nothing that can be done now.</summary>
+    private async Task<bool> FollowAsync(Finding finding)
+    {
+        Task? work = finding switch
+        {
+            { Code: "value-lost" } when Names(finding, "loom del KEY") => DeleteAsync(finding),
+            { Code: "history-lost" } when Names(finding, "loom compact --all") => site.RunAsync(
+                "compact",
+                "--all",
+                "--endpoints",
+                Endpoints
+            ),
+            { Code: "clock-offset" } when Names(finding, "Synchronize the clocks") => SetDateAsync(finding.Members),
+            _ when finding.Seen.Contains("--restore-from", StringComparison.Ordinal) => RestoreAsync(finding),
+            _ when finding.Seen.Contains("loom recover", StringComparison.Ordinal)
+                    && cluster.Members.All(member => member.IsRunning) => RecoverAsync(),
+            _ => null,
+        };
+        await (work ?? Task.CompletedTask);
+        return work is not null;
+    }
+
+    private async Task DeleteAsync(Finding finding)
+    {
+        foreach (string key in Key().Matches(finding.Seen).Select(match => match.Value))
+        {
+            Assert.That(site.Fleet.IsExcused(key), $"The doctor calls {key} lost, and a member has a copy.");
+            _ = await site.RunAsync("del", key, "--endpoints", Endpoints);
+        }
+    }
+
+    private async Task SetDateAsync(string[] names)
+    {
+        foreach (MemberProcess member in names.Select(name => cluster[name]))
+        {
+            site.Note($"corrects the date of {member.Name}");
+            member.Environment = null;
+            _ = await member.TerminateAsync();
+        }
+    }
+
+    private async Task RestoreAsync(Finding finding)
+    {
+        string backup = Path.Combine(cluster.Root, "observer.backup");
+        if (Names(finding, "loom backup save"))
+        {
+            await RequireAsync("backup", "save", backup, "--endpoints", site.ObserverUrl);
+        }
+        else
+        {
+            using JsonDocument tested = JsonDocument.Parse(
+                (await RequireAsync("backup", "test", site.Backups, "-o", "json")).Output
+            );
+            backup = tested.RootElement.GetProperty("file").GetString()!;
+        }
+
+        await StopAllAsync();
+        site.Note($"starts all members with --restore-from {backup}");
+        cluster.Members.ToList().ForEach(member => cluster.Start(member, "--restore-from", backup));
+        await cluster.WaitUntilReadyAsync();
+    }
+
+    private async Task RecoverAsync()
+    {
+        await StopAllAsync();
+        string[] command =
+        [
+            "recover",
+            .. cluster
+                .Members.Select(member => member.DataDirectory)
+                .Where(one => Directory.Exists(Path.Combine(one, "raft"))),
+        ];
+        CommandRun plan = await site.RunAsync(command);
+        if (Lost().Match(plan.Error) is { Success: true } lost)
+        {
+            command = [.. command, "--lost", lost.Groups[1].Value];
+            plan = await site.RunAsync(command);
+        }
+
+        if (plan.Error.Contains("start these members", StringComparison.Ordinal))
+        {
+            return;
+        }
+
+        Assert.That(plan.Error, Does.Contain("--data-dir NEW"), plan.Output);
+        MemberProcess best = cluster.Members.Single(member =>
+            Regex.IsMatch(plan.Output, $@"(?m)^best\W.* of {member.Name}:")
+        );
+        cluster.Members.ToList().ForEach(member => member.DataDirectory += ".new");
+        CommandRun made = await RequireAsync([
+            .. command,
+            "--data-dir",
+            best.DataDirectory,
+            "--initial-cluster",
+            cluster.InitialCluster,
+        ]);
+        foreach (GroupCollection advice in RestoreOfMember().Matches(made.Error).Select(match => match.Groups))
+        {
+            string file = advice[2].Value;
+            _ = await RequireAsync([
+                .. advice[3]
+                    .Value.Split(' ')
+                    .Select(word =>
+                        word == "NEW" ? cluster[advice[1].Value].DataDirectory
+                        : word == Path.GetFileName(file) ? file
+                        : word
+                    ),
+            ]);
+        }
+    }
+
+    private Task<int[]> StopAllAsync() =>
+        Task.WhenAll(cluster.Members.Where(member => member.IsRunning).Select(member => member.TerminateAsync()));
+
+    private async Task<CommandRun> RequireAsync(params string[] words)
+    {
+        CommandRun run = await site.RunAsync(words);
+        Assert.That(run.Code, Is.Zero, run.Error);
+        return run;
+    }
+
+    private sealed record Report(Finding[] Findings);
+
+    private sealed record Finding(string Code, string Severity, string[] Members, string Seen, string Fix);
+}

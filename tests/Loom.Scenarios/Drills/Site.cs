@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Loom.Scenarios.Processes;
+using Loom.TestNodes;
+using Loom.TestSupport;
+
+namespace Loom.Scenarios.Drills;
+
+/// <summary>What a drill strikes: three members with scheduled backups, an observer, and clients.</summary>
+internal sealed class Site : IAsyncDisposable
+{
+    private readonly ConcurrentQueue<string> journal = [];
+    private readonly Stopwatch age = Stopwatch.StartNew();
+
+    public Site()
+    {
+        string[] flags = ["--snapshot-count", "2000", "--backup-schedule", "10s", "--backup-dir", Backups];
+        Cluster.Members.ToList().ForEach(member => member.Options = flags);
+        Fleet = new([.. Cluster.Members.Select(member => member.ClientUrl)], ObserverUrl);
+    }
+
+    public ProcessCluster Cluster { get; } = Clusters.NewThree(null);
+
+    public WatchedProcess Observer { get; private set; } = new();
+
+    public string ObserverUrl { get; } = $"http://127.0.0.1:{FreePorts.Take()}";
+
+    public Fleet Fleet { get; }
+
+    public string Backups => Path.Combine(Cluster.Root, "backups");
+
+    /// <summary>What happened, and what the operator read and did.</summary>
+    public string Journal => string.Join('\n', journal);
+
+    public async Task StartAsync()
+    {
+        string seeds = string.Join(',', Cluster.Members.Select(member => member.PeerUrl));
+        string home = Directory.CreateDirectory(Path.Combine(Cluster.Root, "observer")).FullName;
+        Observer = NodeProgram.Serve(
+            home,
+            [
+                "--exit-with-stdin",
+                "--observer",
+                "--seeds",
+                seeds,
+                "--initial-cluster-token",
+                ProcessCluster.Token,
+                "--listen-client-urls",
+                ObserverUrl,
+            ],
+            new Dictionary<string, string> { ["TMPDIR"] = home }
+        );
+        await Cluster.StartAsync();
+        await Observer.WaitUntilReadyAsync();
+    }
+
+    public void Note(string what) => journal.Enqueue($"{age.Elapsed.TotalSeconds, 6:F1} s  {what}");
+
+    /// <summary>Runs a command of <c>loom</c>, and notes it.</summary>
+    public async Task<CommandRun> RunAsync(params string[] words)
+    {
+        CommandRun run = await CommandRun.OfAsync(words);
+        Note($"$ loom {string.Join(' ', words)}: exit {run.Code}\n{run.Error}".TrimEnd());
+        return run;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Fleet.DisposeAsync();
+        Observer.Dispose();
+        Cluster.Dispose();
+    }
+}
