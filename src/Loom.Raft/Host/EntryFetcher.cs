@@ -66,7 +66,7 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
         if (line.TryTake(context.Now()))
         {
             context.Log.LogWarning(
-                IsFound() ? RaftEvents.LogRepaired : RaftEvents.LogDamaged,
+                RaftEvents.LogDamaged,
                 "Entry {Index} is damaged in {File} at offset {Offset}. {Outcome}. Check that disk",
                 damage.First,
                 damage.Error.File,

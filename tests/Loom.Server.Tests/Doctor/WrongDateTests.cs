@@ -23,7 +23,7 @@ internal sealed class WrongDateTests
     {
         using ProcessCluster cluster = new(["east@east", "west@west", "south@south"]);
         string backups = Path.Combine(cluster.Root, "backups");
-        cluster["south"].Environment = SeededFaultsTests.WrongClock(FormattableString.Invariant($"{days:+0;-0}d"));
+        cluster["south"].Environment = WrongDate.By(FormattableString.Invariant($"{days:+0;-0}d"));
         cluster.Start("east");
         cluster.Start("west");
         cluster.Start("south", "--backup-dir", backups, "--backup-schedule", "1h");
@@ -81,7 +81,7 @@ internal sealed class WrongDateTests
     public async Task Between_two_dates_jobs_wait_until_the_clock_is_set()
     {
         using ProcessCluster cluster = new(["east@east", "west@west"]);
-        cluster["west"].Environment = SeededFaultsTests.WrongClock("+365d");
+        cluster["west"].Environment = WrongDate.By("+365d");
         await cluster.StartAsync();
         await using LoomClient client = ClientOf(cluster["west"], 0);
         LoomJobs jobs = new(client, "q");
@@ -93,7 +93,7 @@ internal sealed class WrongDateTests
         Assert.That(claim.IsCompleted, Is.False);
 
         cluster["west"].Kill();
-        cluster["west"].Environment = SeededFaultsTests.WrongClock("+0d");
+        cluster["west"].Environment = WrongDate.By("+0d");
         cluster.Start("west");
         await (await claim.WaitAsync(Wait.Timeout)).DisposeAsync();
     }
