@@ -5,7 +5,7 @@ internal sealed class Damage(string directory)
 {
     private readonly List<(int Key, string Files)> flips = [];
 
-    /// <summary>How many bits <see cref="Write"/> has flipped. A value may not be in a file yet, or not any more.</summary>
+    /// <summary>How many bits <see cref="Write(bool)"/> has flipped. A value may not be in a file yet, or not any more.</summary>
     public int Count { get; private set; }
 
     public void Flip(int key, bool inLog) => flips.Add((key, inLog ? "0*.log" : "hlog.log.*"));

@@ -121,7 +121,10 @@ internal static class RecoverText
         if (plan.MayLose)
         {
             data.Fact("may be lost", $"acknowledged writes after revision {plan.CommittedRevision}: {Witnesses(plan)}");
-            data.Fact("observers", "one that still runs may have these writes. Compare its revision: loom status --endpoints OBSERVER");
+            data.Fact(
+                "observers",
+                "one that still runs may have these writes. Compare its revision: loom status --endpoints OBSERVER"
+            );
         }
         else
         {
