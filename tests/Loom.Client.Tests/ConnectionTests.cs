@@ -120,7 +120,28 @@ internal sealed class ConnectionTests
             async () => await client.PutAsync(NewKey(), Bytes("2")),
             Throws.InstanceOf<LoomException>().With.Message.Contains("another cluster")
         );
+        await RefusedAsync(LoomErrorCode.OtherCluster, async () => await client.GetInfoAsync());
         Assert.That(stranger.Store.Status.Keys, Is.Zero);
+    }
+
+    [Test]
+    public async Task A_client_that_its_first_cluster_has_never_served_takes_the_next_one()
+    {
+        await using TestServer first = await new TestServer().StartAsync();
+        int port = FreePorts.Take();
+        await using LoomClient client = first.Connect(options => options.Endpoints = [$"127.0.0.1:{port}"]);
+        Connections.ServerChoice servers = client.Calls.Core.Servers;
+        using (new Relay(first.Endpoint, port))
+        {
+            servers.Start();
+            await Wait.UntilAsync(() => servers.Server is not null);
+        }
+
+        using Relay taken = new(SharedCluster.Follower.Endpoint, port);
+        servers.Server?.Check();
+        await Wait.UntilAsync(() => servers.Cluster == SharedCluster.Follower.Store.Status.Raft.ClusterId);
+
+        await client.PutAsync(NewKey(), Bytes("1"));
     }
 
     [Test]

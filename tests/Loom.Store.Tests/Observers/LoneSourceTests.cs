@@ -33,9 +33,19 @@ internal sealed class LoneSourceTests : IDisposable
         await member.PutAsync("key", "acknowledged");
 
         // The old state has a higher index than any read index of this member, so it would pass each barrier.
-        string? read = null;
-        await RetryAsync(async () => read = await observer.GetAsync<string>("key"));
-        Assert.That(read, Is.EqualTo("acknowledged"));
+        Assert.That(await Wait.UntilAsync(ReadAsync, read => read is not null), Is.EqualTo("acknowledged"));
+
+        async Task<string?> ReadAsync()
+        {
+            try
+            {
+                return await observer.GetAsync<string>("key");
+            }
+            catch (LoomException refusal) when (refusal.Code is LoomErrorCode.NewEpoch or LoomErrorCode.NoQuorum)
+            {
+                return null;
+            }
+        }
     }
 
     [Test]
