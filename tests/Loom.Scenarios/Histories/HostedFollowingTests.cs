@@ -86,7 +86,8 @@ public sealed class HostedFollowingTests
         // A client of etcd that does not ask for a leader.
         using GrpcChannel channel = GrpcChannel.ForAddress(url);
         string token = (await client.Auth.AuthenticateAsync("ann", "pw")).Text;
-        using var watch = new Wire.Watch.WatchClient(channel).Watch([new("token", token)]);
+        using Grpc.Core.AsyncDuplexStreamingCall<Wire.WatchRequest, Wire.WatchResponse> watch =
+            new Wire.Watch.WatchClient(channel).Watch([new("token", token)]);
         await watch.RequestStream.WriteAsync(
             new() { CreateRequest = new() { Key = ByteString.CopyFromUtf8("k/newest") } }
         );

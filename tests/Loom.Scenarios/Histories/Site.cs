@@ -138,7 +138,7 @@ internal sealed class Site(ProcessCluster cluster) : IAsyncDisposable
     public Action CopyDisks()
     {
         cluster.KillAll();
-        var copies = cluster
+        List<(MemberProcess member, IReadOnlyList<string> Options, string Copy)> copies = cluster
             .Members.Select(member => (member, member.Options, Copy: $"{member.DataDirectory}-{Guid.NewGuid():N}"))
             .ToList();
         copies.ForEach(one => Interop.Run("cp", ["-a", "--sparse=always", one.member.DataDirectory, one.Copy]));
