@@ -26,6 +26,7 @@ internal sealed class ImportService(Callers callers, EtcdLimits limits) : Import
             Keys = state.Index.LiveKeys,
             Leases = state.Leases,
             MaxStepBytes = Math.Min(store.Import().MaxStepBytes, limits.MaxEncodedBytes),
+            MaxTxnOps = limits.MaxTxnOperations,
             QuotaBytes = store.Status.QuotaBytes,
             ClusterId = store.Status.Raft.ClusterId,
             UsersEnabled = state.Auth.State.IsEnabled,

@@ -1,3 +1,5 @@
+using Google.Protobuf;
+using Grpc.Core;
 using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Processes;
 using Loom.TestNodes;
@@ -35,7 +37,7 @@ public sealed class FileImportTests
         etcd.Ctl("--user root:r auth disable");
 
         await RefusesDamageAsync(cluster, file);
-        CommandRun run = await cluster.ImportAsync(file);
+        CommandRun run = await cluster.ImportAsync(file, "--bump-revision", "0");
         Assert.That(run.Code, Is.Zero, run.Error);
 
         // All of it is on disk.
@@ -81,6 +83,37 @@ public sealed class FileImportTests
         Assert.That(run.Code, Is.EqualTo(1));
         Assert.That(run.Error, Does.Contain("the cluster has data"));
         await cluster.AssertEqualAsync(etcd, compacted);
+    }
+
+    [Test]
+    public async Task No_revision_of_an_etcd_that_went_on_comes_again_and_a_large_transaction_is_named()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35, "--max-txn-ops", "500");
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        MemberProcess member = cluster.Members[0];
+        await etcd.Channel.FillAsync();
+        TxnRequest large = new();
+        large.Success.AddRange(
+            Enumerable
+                .Range(0, 500)
+                .Select(i => new RequestOp { RequestPut = new() { Key = ByteString.CopyFromUtf8($"t/{i}") } })
+        );
+        await new KV.KVClient(etcd.Channel).TxnAsync(large);
+        string file = Path.Combine(cluster.Root, "etcd.snapshot");
+        etcd.Ctl($"snapshot save {file}");
+        RangeResponse saved = await etcd.Channel.AllAsync();
+        long later = await etcd.Channel.PutAsync("later");
+
+        CommandRun run = await cluster.ImportAsync(file);
+        Assert.That(run.Code, Is.Zero, run.Error);
+        Assert.That(run.Error, Does.Contain("--max-txn-ops, at least 500"));
+        member.Kill();
+        cluster.Start(member);
+        await cluster.WaitUntilReadyAsync();
+        Assert.That((await member.Channel.AllAsync()).Kvs, Is.EqualTo(saved.Kvs));
+        Assert.That(await member.Channel.PutAsync("new"), Is.EqualTo(saved.Header.Revision + 1_000_000_001));
+        RpcException? old = await Assert.CatchAsync<RpcException>(() => member.Channel.AllAsync(later));
+        Assert.That(old!.Status.Detail, Does.Contain("compacted"));
     }
 
     [Test]
@@ -131,7 +164,12 @@ public sealed class FileImportTests
             ["snapshot", "restore", file, "--data-dir", restored, "--bump-revision", "1000000", "--mark-compacted"]
         );
 
-        CommandRun run = await cluster.ImportAsync(Path.Combine(restored, "member", "snap", "db"), "--skip-hash-check");
+        CommandRun run = await cluster.ImportAsync(
+            Path.Combine(restored, "member", "snap", "db"),
+            "--skip-hash-check",
+            "--bump-revision",
+            "0"
+        );
         Assert.That(run.Code, Is.Zero, run.Error);
         RangeResponse before = await etcd.Channel.AllAsync(),
             after = await cluster.Members[0].Channel.AllAsync();

@@ -28,6 +28,10 @@ internal static class ImportCalls
     public static Task<CommandRun> ImportAsync(this ProcessCluster cluster, params string[] more) =>
         CommandRun.OfAsync(Arguments(cluster, more));
 
+    /// <summary>Ends at the switch.</summary>
+    public static Task<CommandRun> SwitchAsync(this ProcessCluster cluster, string etcd) =>
+        cluster.ImportAsync("--from", etcd, "--switch", "--no-wait");
+
     /// <summary>Returns when it has copied the snapshot.</summary>
     public static async Task<WatchedProcess> FollowAsync(
         this ProcessCluster cluster,

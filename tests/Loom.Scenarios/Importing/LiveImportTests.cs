@@ -39,7 +39,7 @@ public sealed class LiveImportTests
         await cluster.WaitUntilReadyAsync();
         await new Lease.LeaseClient(etcd.Channel).LeaseGrantAsync(new() { ID = 9, TTL = 500 });
 
-        CommandRun run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        CommandRun run = await cluster.SwitchAsync(etcd.Endpoint);
         Assert.That(run.Code, Is.Zero, run.Error);
         Assert.That(await follower.WaitForExitAsync(), Is.Zero, follower.Tail());
         await writers.WaitAsync(Wait.Timeout);
@@ -78,7 +78,7 @@ public sealed class LiveImportTests
         await etcd.Channel.DeleteAsync("k/2");
         await etcd.Channel.CompactAsync(compacted);
 
-        CommandRun run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        CommandRun run = await cluster.SwitchAsync(etcd.Endpoint);
         Assert.That(run.Code, Is.Zero, run.Error);
         Assert.That(run.Error, Does.Contain("going on after revision 301"));
         await cluster.AssertEqualAsync(etcd, compacted);
@@ -101,11 +101,11 @@ public sealed class LiveImportTests
         await cluster.UntilAsync(async () => await ImportCalls.HashAsync(cluster.Members[0].Channel, 0) == wanted);
         Assert.That(follower.Tail(), Does.Contain("reading it again"));
 
-        CommandRun run = await cluster.ImportAsync("--from", other.Endpoint, "--switch");
+        CommandRun run = await cluster.SwitchAsync(other.Endpoint);
         Assert.That(run.Error, Does.Contain("from another source"));
         await other.Channel.PutAsync("it was not stopped");
 
-        run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        run = await cluster.SwitchAsync(etcd.Endpoint);
         Assert.That(run.Code, Is.Zero, run.Error);
         await cluster.AssertEqualAsync(etcd, compacted);
     }
@@ -118,9 +118,9 @@ public sealed class LiveImportTests
         using ProcessCluster first = await Clusters.OneAsync([]),
             second = await Clusters.OneAsync([]);
         await etcd.Channel.PutAsync("k");
-        Assert.That((await first.ImportAsync("--from", etcd.Endpoint, "--switch")).Code, Is.Zero);
+        Assert.That((await first.SwitchAsync(etcd.Endpoint)).Code, Is.Zero);
 
-        CommandRun run = await second.ImportAsync("--from", etcd.Endpoint, "--switch");
+        CommandRun run = await second.SwitchAsync(etcd.Endpoint);
         Assert.That(run.Error, Does.Contain("switched to another cluster"));
         await Assert.CatchAsync<RpcException>(() => etcd.Channel.PutAsync("k"));
     }
@@ -188,14 +188,14 @@ public sealed class LiveImportTests
         await AddLargeRoleAsync(etcd.Channel, "theirs", 2);
         await Assert.CatchAsync<RpcException>(() => AddLargeRoleAsync(cluster.Members[0].Channel, "ours", 200));
 
-        CommandRun run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        CommandRun run = await cluster.SwitchAsync(etcd.Endpoint);
         Assert.That(run.Error, Does.Contain("has lifted its alarm in etcd"));
         Assert.That(run.Code, Is.Not.Zero);
         Assert.That(await etcd.Channel.PutAsync("k"), Is.EqualTo(3));
         await Assert.CatchAsync<RpcException>(() => cluster.Members[0].Channel.PutAsync("k"));
 
         await new Auth.AuthClient(etcd.Channel).RoleDeleteAsync(new() { Role = "theirs" });
-        run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        run = await cluster.SwitchAsync(etcd.Endpoint);
         Assert.That(run.Code, Is.Zero, run.Error);
         Assert.That(await cluster.Members[0].Channel.PutAsync("k"), Is.EqualTo(4));
     }
@@ -211,9 +211,51 @@ public sealed class LiveImportTests
             new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }
         );
 
-        CommandRun run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        CommandRun run = await cluster.SwitchAsync(etcd.Endpoint);
         Assert.That(run.Error, Does.Contain("etcd has the alarm NOSPACE. Nothing was switched"));
         Assert.That((await cluster.Members[0].Channel.AllAsync()).Kvs, Is.Empty);
+    }
+
+    [TestCase(EtcdRelease.V34, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V35)]
+    public async Task The_fence_stands_when_etcd_runs_out_of_space(EtcdRelease release)
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release, "--quota-backend-bytes", "4000000");
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        for (int i = 0; i < 28; i++)
+        {
+            await etcd.Channel.PutAsync($"k/{i}", new string('x', 100_000));
+        }
+
+        CommandRun run = await cluster.SwitchAsync(etcd.Endpoint);
+        Assert.That(run.Code, Is.Zero, run.Error);
+        await Assert.CatchAsync<RpcException>(() => etcd.Channel.PutAsync("large", new string('x', 1_400_000)));
+        Assert.That(etcd.Ctl("alarm list").Split("NOSPACE"), Has.Length.EqualTo(3), "the fence's, and etcd's own");
+        await Assert.CatchAsync<RpcException>(() => etcd.Channel.DeleteAsync("k/"));
+    }
+
+    [TestCase(false)]
+    [TestCase(true)]
+    [Category(Tier.Full)]
+    public async Task A_switch_raises_a_disarmed_fence_again_and_ends_with_etcd_or_its_first_write(bool isWritten)
+    {
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        using WatchedProcess import = new();
+        using (EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35))
+        {
+            await etcd.Channel.PutAsync("k");
+            string[] arguments = ImportCalls.Arguments(cluster, "--from", etcd.Endpoint, "--switch");
+            import.Start(NodeProgram.StartInfo(NodeProgram.Command(NodeProgram.Today, arguments)));
+            await import.WaitUntilSaysAsync("watching that etcd");
+            import.Pause();
+            etcd.Ctl("alarm disarm");
+            await (isWritten ? etcd.Channel.PutAsync("forgotten") : Task.CompletedTask);
+            import.Resume();
+            await import.WaitUntilSaysAsync(isWritten ? "from revision 2 to 3" : "is raised again");
+            await Assert.CatchAsync<RpcException>(() => etcd.Channel.DeleteAsync("k"));
+        }
+
+        Assert.That(await import.WaitForExitAsync(), Is.EqualTo(isWritten ? 1 : 0), import.Tail());
     }
 
     /// <summary>The key of a dead holder must not live for ever.</summary>
@@ -242,7 +284,7 @@ public sealed class LiveImportTests
         Assert.That((await cluster.ImportAsync("--from", etcd.Endpoint)).Error, Does.Contain("--user is for Loom"));
 
         using WatchedProcess follower = await cluster.FollowAsync("old", home);
-        run = await CommandRun.OfAsync(home, ImportCalls.Arguments(cluster, "--from", "old", "--switch"));
+        run = await CommandRun.OfAsync(home, ImportCalls.Arguments(cluster, "--from", "old", "--switch", "--no-wait"));
         Assert.That(run.Code, Is.Zero, run.Error);
         Assert.That(await follower.WaitForExitAsync(), Is.Zero, follower.Tail());
         await Assert.CatchAsync<RpcException>(() => cluster.Members[0].Channel.AllAsync());
@@ -278,7 +320,8 @@ public sealed class LiveImportTests
                 acknowledged[prefix + (i % 200)] = await etcd.Channel.PutAsync(prefix + (i % 200));
                 await Task.Delay(10);
             }
-            catch (RpcException exception) when (exception.StatusCode == StatusCode.DataLoss)
+            catch (RpcException exception)
+                when (exception.StatusCode is StatusCode.DataLoss or StatusCode.ResourceExhausted)
             {
                 return;
             }

@@ -140,7 +140,7 @@ public sealed class MovedClientsTests
             });
 
         await WriteAsync(() => written() >= 20);
-        Task<CommandRun> switching = Task.Run(() => cluster.ImportAsync("--from", etcd.Endpoint, "--switch"));
+        Task<CommandRun> switching = Task.Run(() => cluster.SwitchAsync(etcd.Endpoint));
         await WriteAsync(() => switching.IsCompleted);
         CommandRun run = await switching;
         Assert.That(run.Code, Is.Zero, run.Error);

@@ -1,5 +1,6 @@
 using Loom.Client.Protos.Etcd;
 using Loom.Server.Cli.Client;
+using static Loom.Client.Protos.Etcd.AlarmRequest.Types;
 
 namespace Loom.Server.Cli.Import;
 
@@ -7,6 +8,10 @@ namespace Loom.Server.Cli.Import;
 /// Stops all writes of etcd, with its alarm CORRUPT. NOSPACE would let deletes and the ends of leases pass.
 /// The alarm's id names the cluster and the run. So no run lifts the fence of a later one, or of another cluster.
 /// </summary>
+/// <remarks>
+/// etcd 3.4 and 3.5 obey only the kind of alarm that began last. So the fence raises NOSPACE before CORRUPT, and lifts
+/// it afterwards. If etcd then runs out of space, that kind has begun already, and CORRUPT stays in force.
+/// </remarks>
 internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
 {
     private const int RunBits = 24;
@@ -17,16 +22,18 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
     /// <exception cref="CommandException">etcd has any other alarm.</exception>
     public async Task<ulong[]> FindAsync()
     {
-        AlarmResponse all = await client.RunAsync(one => AlarmAsync(one, AlarmRequest.Types.AlarmAction.Get, 0));
-        return all.Alarms.FirstOrDefault(one => one.MemberID >> RunBits != own >> RunBits) switch
+        AlarmResponse all = await ListAsync();
+        return all
+            .Alarms.Where(one => one.MemberID >> RunBits != own >> RunBits)
+            .MaxBy(one => one.Alarm == AlarmType.Corrupt) switch
         {
-            null => [.. all.Alarms.Select(one => one.MemberID)],
+            null => [.. all.Alarms.Select(one => one.MemberID).Distinct()],
             { Alarm: AlarmType.Corrupt } => throw CommandException.Failure(
                 "etcd has the alarm CORRUPT: it was switched to another cluster of Loom, or its members differ. Nothing was switched",
                 "if that cluster serves, use it; otherwise repair etcd and disarm the alarm, or import a snapshot file"
             ),
 
-            // In etcd 3.4 and 3.5, the end of this alarm would end the fence too.
+            // A full etcd needs its operator, and the copy may not fit either.
             _ => throw CommandException.Failure(
                 "etcd has the alarm NOSPACE. Nothing was switched",
                 "compact etcd or raise its quota, and disarm the alarm; or import a snapshot file"
@@ -34,10 +41,27 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
         };
     }
 
-    public Task RaiseAsync() => client.RunAsync(one => AlarmAsync(one, AlarmRequest.Types.AlarmAction.Activate, own));
+    public async Task RaiseAsync()
+    {
+        await client.RunAsync(one => AlarmAsync(one, AlarmAction.Activate, own, AlarmType.Nospace));
+        await client.RunAsync(one => AlarmAsync(one, AlarmAction.Activate, own, AlarmType.Corrupt));
+    }
 
-    public Task LiftAsync(ulong id) =>
-        client.RunAsync(one => AlarmAsync(one, AlarmRequest.Types.AlarmAction.Deactivate, id));
+    public Task LiftAsync(ulong id) => client.RunAsync(one => LiftAsync(one, id));
+
+    /// <summary>Raises the fence anew if one of its alarms was disarmed. False: both stand.</summary>
+    public async Task<bool> MendAsync()
+    {
+        if ((await ListAsync()).Alarms.Count(one => one.MemberID == own) == 2)
+        {
+            return false;
+        }
+
+        // CORRUPT must begin again, and last.
+        await client.RunAsync(one => AlarmAsync(one, AlarmAction.Deactivate, own, AlarmType.Corrupt));
+        await RaiseAsync();
+        return true;
+    }
 
     /// <summary>Also after Ctrl-C. False: etcd did not confirm it.</summary>
     public async Task<bool> TryLiftOwnAsync()
@@ -45,7 +69,7 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
         await using CommandClient last = client.Client.At(client.Client.Endpoints, stop: CancellationToken.None);
         try
         {
-            await AlarmAsync(last, AlarmRequest.Types.AlarmAction.Deactivate, own);
+            await LiftAsync(last, own);
             return true;
         }
         catch (CommandException)
@@ -54,7 +78,13 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
         }
     }
 
-    private static Task<AlarmResponse> AlarmAsync(CommandClient one, AlarmRequest.Types.AlarmAction action, ulong id) =>
+    private static async Task<AlarmResponse> LiftAsync(CommandClient one, ulong id)
+    {
+        await AlarmAsync(one, AlarmAction.Deactivate, id, AlarmType.Corrupt);
+        return await AlarmAsync(one, AlarmAction.Deactivate, id, AlarmType.Nospace);
+    }
+
+    private static Task<AlarmResponse> AlarmAsync(CommandClient one, AlarmAction action, ulong id, AlarmType kind) =>
         one.ReadAsync(
             (invoker, call) =>
                 new Maintenance.MaintenanceClient(invoker).AlarmAsync(
@@ -62,9 +92,12 @@ internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
                     {
                         Action = action,
                         MemberID = id,
-                        Alarm = action == AlarmRequest.Types.AlarmAction.Get ? AlarmType.None : AlarmType.Corrupt,
+                        Alarm = kind,
                     },
                     call
                 )
         );
+
+    private Task<AlarmResponse> ListAsync() =>
+        client.RunAsync(one => AlarmAsync(one, AlarmAction.Get, 0, AlarmType.None));
 }

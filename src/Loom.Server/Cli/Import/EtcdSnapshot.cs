@@ -39,8 +39,11 @@ internal sealed class EtcdSnapshot
         }
 
         RecordKey next = new(MachineState.Initial.Revision, 0);
+        int puts = 0;
         foreach ((ImportedRecord record, _, _) in Stored())
         {
+            puts = (record.Main == next.Main ? puts : 0) + (record.IsTombstone ? 0 : 1);
+            MostPuts = Math.Max(MostPuts, puts);
             Note(record, next);
             next = new(record.Main, record.Sub + 1);
             counted(++Records);
@@ -64,6 +67,9 @@ internal sealed class EtcdSnapshot
 
     /// <summary>Of the key and value of one record.</summary>
     public int LargestBytes { get; private set; }
+
+    /// <summary>In one revision, and so in one transaction. Deletes do not count: one operation may make many.</summary>
+    public int MostPuts { get; }
 
     /// <summary>The granted seconds by id.</summary>
     public Dictionary<long, long> Leases { get; } = [];

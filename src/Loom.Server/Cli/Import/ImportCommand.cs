@@ -3,6 +3,7 @@ using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Import;
 
@@ -26,12 +27,23 @@ internal static class ImportCommand
             Description = "with --from: stop etcd's writes, copy the rest, and open Loom for clients",
         };
         Option<bool> skipHash = new("--skip-hash-check") { Description = "take a file without a hash: member/snap/db" };
+        Option<bool> noWait = new("--no-wait")
+        {
+            Description = "with --switch: end at once, and do not watch etcd until it has stopped",
+        };
+        Option<long?> bump = new("--bump-revision")
+        {
+            Description =
+                $"with a file: raise the revision by this much, and count all older ones as compacted; 0 if etcd took no write after the file [default: {LoomBackup.DefaultRevisionBump}]",
+        };
         Command command = new("import", "Copy etcd into a new cluster, with revisions, history, leases and users")
         {
             file,
             from,
             switches,
+            noWait,
             skipHash,
+            bump,
         };
         return common.SetAction(command, async (parsed, session) =>
         {
@@ -39,21 +51,32 @@ internal static class ImportCommand
             ImportTarget target = new(client);
             (string? path, string? etcd) = (parsed.GetValue(file), parsed.GetValue(from));
             (bool isSwitch, bool skips) = (parsed.GetValue(switches), parsed.GetValue(skipHash));
+            (bool waits, long? raise) = (!parsed.GetValue(noWait), parsed.GetValue(bump));
             try
             {
-                ImportOutput done = await LocalFiles.RunAsync(() =>
+                return await LocalFiles.RunAsync(() =>
                     (path, etcd) switch
                     {
-                        (not null, null) when !isSwitch => FromFileAsync(path, !skips, target, session),
-                        (null, not null) when !skips => FromEtcdAsync(etcd, isSwitch, target, session),
+                        (not null, null) when !isSwitch && waits => FromFileAsync(
+                            path,
+                            !skips,
+                            raise ?? LoomBackup.DefaultRevisionBump,
+                            target,
+                            session
+                        ),
+                        (null, not null) when !skips && raise is null && (isSwitch || waits) => FromEtcdAsync(
+                            etcd,
+                            isSwitch,
+                            waits,
+                            target,
+                            session
+                        ),
                         _ => throw CommandException.Usage(
                             "loom import needs one source, and only the options of that source",
-                            "write loom import FILE [--skip-hash-check], or loom import --from ETCD [--switch]"
+                            "write loom import FILE [--skip-hash-check] [--bump-revision N], or loom import --from ETCD [--switch [--no-wait]]"
                         ),
                     }
                 );
-                session.Progress.Clear();
-                Write(session.Data, done);
             }
             catch (TakenOverException exception) when (etcd is not null && !isSwitch)
             {
@@ -68,27 +91,51 @@ internal static class ImportCommand
         });
     }
 
-    private static async Task<ImportOutput> FromFileAsync(
+    private static async Task<int> FromFileAsync(
         string path,
         bool needsHash,
+        long bump,
         ImportTarget target,
         CommandSession session
     )
     {
+        if (bump is < 0 or > long.MaxValue / 4)
+        {
+            throw CommandException.Usage(
+                $"the revision cannot be raised by {bump}. Nothing was changed",
+                $"write 0 or more; the default is {LoomBackup.DefaultRevisionBump}"
+            );
+        }
+
         using SnapshotFile file = SnapshotFile.Open(path);
         EtcdSnapshot snapshot = file.Read(needsHash, session);
         SnapshotCopy copy = new(snapshot, target, session);
+
+        // An earlier run may have proved the copy and raised the revision. Then nothing is copied, and the raise stays.
         await copy.RunAsync(file.Id, static () => Task.CompletedTask);
         await target.GrantAsync(snapshot.Leases);
         long keys = (await target.StatusAsync()).Keys;
         ImportProof.Require("number of keys", snapshot.Revision, snapshot.LiveKeys, keys);
-        await target.FinishAsync(snapshot.Revision, copy.EncodedUsers);
-        return ImportOutput.Of(snapshot, copy.Users, snapshot.Revision, keys, snapshot.Leases.Count);
+
+        // etcd may have gone on after the file, so its clients may know later revisions (I4).
+        long revision = Math.Max(snapshot.Revision + bump, target.Next.Main);
+        ImportOutput done = ImportOutput.Of(snapshot, copy.Users, revision, keys, snapshot.Leases.Count);
+        if (revision > snapshot.Revision)
+        {
+            target.Compacted = revision;
+            await target.CompactAsync();
+            done = done with { CompactRevision = revision };
+        }
+
+        await target.FinishAsync(revision, copy.EncodedUsers);
+        Write(session, done);
+        return ExitCode.Ok;
     }
 
-    private static async Task<ImportOutput> FromEtcdAsync(
+    private static async Task<int> FromEtcdAsync(
         string from,
         bool switches,
+        bool waits,
         ImportTarget target,
         CommandSession session
     )
@@ -105,10 +152,12 @@ internal static class ImportCommand
         );
         ImportCalls client = new(etcd, session);
         EtcdFence fence = new(client, (await target.StatusAsync()).ClusterId, target.Run);
-        LiveImport import = new(new EtcdSource(client, session), fence, target, session);
+        EtcdSource source = new(client, session);
+        LiveImport import = new(source, fence, target, session);
+        ImportOutput done;
         try
         {
-            return await (switches ? import.SwitchAsync() : import.FollowAsync());
+            done = await (switches ? import.SwitchAsync() : import.FollowAsync());
         }
         catch (CommandException exception)
             when (!target.HasBegun
@@ -121,10 +170,21 @@ internal static class ImportCommand
                 $"run: loom context add old --endpoints {connection.Endpoints} --user root; then write --from old"
             );
         }
+
+        Write(session, done);
+        if (waits)
+        {
+            await session.Context.Output.FlushAsync(CancellationToken.None);
+            await new FenceWatch(source, fence, session).RunAsync(import.EtcdCluster, done.Revision);
+        }
+
+        return ExitCode.Ok;
     }
 
-    private static void Write(DataWriter data, ImportOutput done)
+    private static void Write(CommandSession session, ImportOutput done)
     {
+        session.Progress.Clear();
+        DataWriter data = session.Data;
         if (data.IsJson)
         {
             data.Json(done);
@@ -135,7 +195,10 @@ internal static class ImportCommand
         data.Fact("keys", $"{done.Keys}");
         data.Fact("leases", $"{done.Leases}");
         data.Fact("users", $"{done.Users}, with {done.Roles} roles");
-        data.Fact("proof", $"equal to etcd at revision {done.Revision}");
+        data.Fact(
+            "proof",
+            $"equal to etcd at revision {(done.PauseMilliseconds is null ? done.HashRevision : done.Revision)}"
+        );
         data.Fact(
             "state",
             done.PauseMilliseconds is { } pause

@@ -11,6 +11,9 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
     private const int MaxRounds = 10;
     private static readonly TimeSpan ShortRound = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>The id of the cluster that is copied; 0 before the first call.</summary>
+    public ulong EtcdCluster { get; private set; }
+
     /// <summary>Ends only with an exception.</summary>
     public async Task<ImportOutput> FollowAsync()
     {
@@ -75,7 +78,7 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
     /// <summary>Null: the snapshot is too old.</summary>
     private async Task<(EtcdSnapshot Snapshot, SnapshotCopy Copy)?> CopyAsync()
     {
-        ulong cluster = (await source.HeaderAsync()).ClusterId;
+        ulong cluster = EtcdCluster = (await source.HeaderAsync()).ClusterId;
         SnapshotCopy.RequireTarget(await target.StatusAsync(), cluster);
         ulong[] fences = await fence.FindAsync();
         session.Note("reading a snapshot of etcd");

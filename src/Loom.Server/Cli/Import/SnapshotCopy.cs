@@ -43,6 +43,14 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
         RequireTarget(status, source);
         ChooseUsers(status);
         RequireSpace(status);
+        if (snapshot.MostPuts > status.MaxTxnOps)
+        {
+            session.Note(
+                $"warning: etcd has taken a transaction of {snapshot.MostPuts} puts, and the cluster allows {status.MaxTxnOps} operations. "
+                    + $"Before the clients come, start the members with etcd's --max-txn-ops, at least {snapshot.MostPuts}"
+            );
+        }
+
         status = await target.BeginAsync(source);
         target.Client.RetryFor = RetryFor;
         await begun();

@@ -1,0 +1,76 @@
+using Loom.Client.Protos.Etcd;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Import;
+
+/// <summary>
+/// Watches etcd from the switch until it has stopped (I3). One <c>etcdctl alarm disarm</c> ends the fence, and its
+/// alarm invites that. The watch raises the fence again, and reports each write that etcd has taken.
+/// </summary>
+internal sealed class FenceWatch(EtcdSource source, EtcdFence fence, CommandSession session)
+{
+    /// <summary>One broken connection does not show that all members have stopped.</summary>
+    private const int SilentRounds = 8;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+
+    /// <param name="cluster">etcd's id. Another cluster may take its addresses, and must get no alarm.</param>
+    /// <param name="switched">The last revision of etcd that Loom has.</param>
+    /// <exception cref="CommandException">etcd has taken a write.</exception>
+    public async Task RunAsync(ulong cluster, long switched)
+    {
+        session.Note("watching that etcd takes no write, until it has stopped");
+        source.Client.RetryFor = TimeSpan.Zero;
+        try
+        {
+            long reached = switched;
+            for (int silent = 0; silent < SilentRounds && reached == switched; )
+            {
+                (bool isGone, long? revision) = await LookAsync(cluster);
+                (silent, reached) = (isGone ? silent + 1 : 0, revision ?? reached);
+                await Task.Delay(Interval, session.CancellationToken);
+            }
+
+            if (reached != switched)
+            {
+                throw CommandException.Failure(
+                    $"Loom serves, but etcd has gone on from revision {switched} to {reached}, and Loom lacks these writes",
+                    $"see them with: etcdctl watch --prefix '' --rev {switched + 1}; repeat those that count in Loom, and stop etcd. Do not import again"
+                );
+            }
+
+            session.Note("etcd responds no more, and was seen to take no write after the switch");
+        }
+        catch (OperationCanceledException)
+        {
+            session.Note("warning: Loom serves, and etcd still runs. Stop it: nothing watches its alarms any more");
+        }
+    }
+
+    private async Task<(bool IsGone, long? Revision)> LookAsync(ulong cluster)
+    {
+        long? revision = null;
+        try
+        {
+            ResponseHeader header = await source.HeaderAsync();
+            if (header.ClusterId != cluster)
+            {
+                return (true, null);
+            }
+
+            revision = header.Revision;
+            if (await fence.MendAsync())
+            {
+                session.Note("warning: an alarm of the switch was disarmed in etcd, and is raised again. Stop etcd");
+                revision = (await source.HeaderAsync()).Revision;
+            }
+
+            return (false, revision);
+        }
+        catch (CommandException exception)
+        {
+            // An etcd without a quorum still responds, and may get it back.
+            return (exception.ExitCode == ExitCode.Unreachable, revision);
+        }
+    }
+}
