@@ -59,7 +59,16 @@ internal static class StartRestore
                 return refusal;
             }
 
-            Announce(LoomBackup.Restore(storage, name, options, cancellationToken: cancellationToken), log);
+            Announce(
+                LoomBackup.Restore(
+                    storage,
+                    name,
+                    options,
+                    options.RestoreRevisionBump,
+                    cancellationToken: cancellationToken
+                ),
+                log
+            );
             return null;
         }
         catch (RaftException exception)
@@ -105,7 +114,7 @@ internal static class StartRestore
     {
         long first =
             BackupFile.ReadStart(storage.SourceOf(name, cancellationToken), BackupSettings.Keys(options)).Revision
-            + LoomBackup.DefaultRevisionBump;
+            + options.RestoreRevisionBump;
         List<LoomBackupFile> files =
         [
             .. BackupListing.Beside(storage, name, cancellationToken),
@@ -114,7 +123,7 @@ internal static class StartRestore
         return EarlierBackups.From(first, files, options) is { } later
             ? $"the cluster {later.ClusterId:x} has later backups than the one of {Option}, up to revision {later.Revision}. "
                 + $"To restore the newest (LoomOptions.RestoreFrom), start each voter with --restore-from {EarlierBackups.Argument(later)} instead. "
-                + $"To go back to the older one, run loom backup restore with --bump-revision {later.Revision?.Number + LoomBackup.DefaultRevisionBump} for each member"
+                + $"To go back to the older one (LoomOptions.RestoreRevisionBump), give each member --restore-bump-revision {later.Revision?.Number + LoomBackup.DefaultRevisionBump}"
             : null;
     }
 

@@ -5,6 +5,9 @@ image:
   repository: ""
   # By default the chart's appVersion.
   tag: ""
+  # sha256:… It wins over the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
   pullSecrets: []
 
 # Required: three or more zones, such as [eu-west-1a, eu-west-1b, eu-west-1c]. Each is a datacenter with one voter.
@@ -29,6 +32,11 @@ resources:
 settings: {}
 # More variables for the members, in the form of a container's env.
 env: []
+# More volumes for the members, such as a private CA for S3, or the certificates of an etcd that is imported.
+extraVolumes: []
+extraVolumeMounts: []
+# The most that the members' /tmp may hold. An import keeps etcd's snapshot there.
+tmpSize: 10Gi
 
 # Each Secret has tls.crt, tls.key and ca.crt, as cert-manager makes them.
 tls:
@@ -53,7 +61,7 @@ backups:
   # A Secret with the file of loom backup key under the key "backup.key". Empty: backups are not encrypted.
   keySecret: ""
 
-# For a new release only: s3://BUCKET/PREFIX/NAME. Jobs then fill the volumes from this backup, and no member runs.
+# s3://BUCKET/PREFIX/NAME. Members with empty volumes restore this backup when they start. Clear it once they are ready.
 restoreFrom: ""
 # If a cluster restored from the same backup has served, give a larger number: 2000000000, then 3000000000.
 restoreBumpRevision: 1000000000
@@ -67,6 +75,35 @@ serviceMonitor:
   enabled: false
   labels: {}
 
+service:
+  annotations: {}
+
+networkPolicy:
+  # With it, only members and observers reach port 2380. The lists have the form of a NetworkPolicy's "from".
+  enabled: false
+  observers: []
+  # For port 2379 and port 2381. Empty: all may connect.
+  clients: []
+  metrics: []
+
+# Both fit the Pod Security Standard "restricted". Where the platform chooses the user, set the three ids to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1654
+  runAsGroup: 1654
+  fsGroup: 1654
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
+# For all objects and pods.
+labels: {}
+podLabels: {}
+# For the members. The chart adds the zone to each required term of nodes. A podAntiAffinity replaces the chart's own.
+affinity: {}
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}

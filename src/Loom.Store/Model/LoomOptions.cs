@@ -300,6 +300,12 @@ public sealed class LoomOptions
     public string RestoreFrom { get; set; } = "";
 
     /// <summary>
+    /// By how many revisions <see cref="RestoreFrom"/> raises the revision. Give all voters the same. If a cluster has
+    /// served since the same backup was restored, it must be larger than that cluster's revision. Default 1,000,000,000.
+    /// </summary>
+    public long RestoreRevisionBump { get; set; } = LoomBackup.DefaultRevisionBump;
+
+    /// <summary>
     /// Ids of clusters, in hexadecimal digits. An empty member forms no cluster while the place of its backups holds those
     /// of a cluster that is not named here. Default empty.
     /// </summary>

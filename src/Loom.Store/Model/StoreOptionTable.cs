@@ -286,6 +286,21 @@ internal static class StoreOptionTable
             "restore-from"
         ),
         Row(
+            new RangeOption<long>(
+                nameof(LoomOptions.RestoreRevisionBump),
+                LoomBackup.DefaultRevisionBump,
+                OptionText.Count,
+                "revisions by which that restore raises the revision"
+            )
+            {
+                Least = 1,
+                Most = long.MaxValue / 4,
+            },
+            o => o.RestoreRevisionBump,
+            (o, v) => o.RestoreRevisionBump = v,
+            "restore-bump-revision"
+        ),
+        Row(
             new OptionEntry(
                 nameof(LoomOptions.IgnoreBackupsOf),
                 "empty",

@@ -33,6 +33,19 @@ public sealed class ChartObjectsTests
         "tolerations[0].operator=Exists",
         "podAnnotations.a=b",
         "serviceAccount.annotations.a=b",
+        "service.annotations.a=b",
+        "labels.team=b",
+        "podLabels.tier=data",
+        "image.digest=sha256:" + new string('a', 64),
+        "extraVolumes[0].name=ca",
+        "extraVolumes[0].configMap.name=ca",
+        "extraVolumeMounts[0].name=ca",
+        "extraVolumeMounts[0].mountPath=/run/ca",
+        "podSecurityContext.runAsUser=2000",
+        "networkPolicy.enabled=true",
+        "networkPolicy.clients[0].podSelector.matchLabels.app=web",
+        "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].key=pool",
+        "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].operator=Exists",
     ];
 
     [Test]
@@ -51,6 +64,9 @@ public sealed class ChartObjectsTests
     [TestCase("image.repository=", "Set image.repository")]
     [TestCase("membersPerZone=0", "membersPerZone")]
     [TestCase("memberPerZone=3", "memberPerZone")]
+    [TestCase("zones={a,A,b}", "would share the StatefulSet")]
+    [TestCase("settings.leave-on-stop=false", "voters of all zones at once")]
+    [TestCase("podLabels.loom/zone=x", "sets the label loom/zone itself")]
     [TestCase("tls.clientSecret=c", "needs tls.serverSecret")]
     [TestCase("settings.form-with-standbys=false", "sets form-with-standbys itself")]
     [TestCase("zones={a,b,a-zone-whose-name-is-far-too-long-for-the-label-of-a-pod}", "more than 52")]
@@ -61,16 +77,18 @@ public sealed class ChartObjectsTests
         );
 
     [Test]
-    public void Scaling_restarts_no_pod()
+    public void Scaling_and_the_end_of_a_restore_restart_no_pod()
     {
-        static string[] Templates(int members) =>
+        static string[] Templates(string value) =>
             [
                 .. Chart
-                    .Render([.. Everything, $"membersPerZone={members}"])
+                    .Render([.. Everything, value])
                     .OfKind("StatefulSet")
                     .Select(set => set["spec"]!["template"]!.ToJsonString()),
             ];
-        Assert.That(Templates(3), Is.EqualTo(Templates(2)).And.Length.EqualTo(3));
+        string[] usual = Templates("membersPerZone=2");
+        Assert.That(Templates("membersPerZone=3"), Is.EqualTo(usual).And.Length.EqualTo(3));
+        Assert.That(Templates("restoreFrom=s3://backups/prod/one"), Is.EqualTo(usual));
     }
 
     [Test]
@@ -139,20 +157,73 @@ public sealed class ChartObjectsTests
             server.Kubectl(["wait", "job", "--all", "-n", "loom", "--for=condition=complete", "--timeout=2m"]);
         }
 
-        Upgrade("restoreFrom=s3://backups/prod/one");
-        Assert.That(Upgrade(), Does.Contain("has not restored its volume"));
-        await SucceedAsync("restore", 6);
-        Upgrade();
+        void Run(string pod, string isReady) =>
+            server.Kubectl([
+                "patch",
+                "pod",
+                pod,
+                "-n",
+                "loom",
+                "--subresource=status",
+                "-p",
+                $$$"""{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "{{{isReady}}}"}]}}""",
+            ]);
+
+        Assert.That(Upgrade("restoreFrom=s3://backups/prod/one"), Does.Contain("STATUS: deployed"));
         await UntilAsync("member", 6);
+        Assert.That(Upgrade(), Does.Contain("could form an empty cluster"));
+        Run("loom-a-0", "True");
+        await server.UntilAsync("/apis/apps/v1/namespaces/loom/statefulsets/loom-a", set =>
+            (int?)set.Json["status"]!["readyReplicas"] == 1
+        );
+        Assert.That(Upgrade(), Does.Contain("STATUS: deployed"));
+        foreach ((string secret, char ca) in new[] { ("peer", 'a'), ("same", 'a'), ("other", 'b') })
+        {
+            server.Kubectl([
+                "create",
+                "secret",
+                "generic",
+                secret,
+                "-n",
+                "loom",
+                $"--from-literal=ca.crt={new string(ca, 99)}",
+            ]);
+        }
+
+        Assert.That(Upgrade("restoreFrom=s3://backups/prod/one"), Does.Contain("a restore replaces no data"));
+        Assert.That(Upgrade("tls.peerSecret="), Does.Contain("cannot be switched on or off"));
+        Assert.That(Upgrade("tls.peerSecret=other"), Does.Contain("its ca.crt differs"));
+        Assert.That(Upgrade("clusterDomain=other"), Does.Contain("would not find each other"));
+        Assert.That(Upgrade("zones={A,b,c}"), Does.Contain("cannot change its datacenter"));
+        Assert.That(Upgrade("tls.peerSecret=same"), Does.Contain("STATUS: deployed"));
+        Assert.That(Upgrade(), Does.Contain("STATUS: deployed"));
+        await UntilAsync("member", 6);
+        Run("loom-b-1", "False");
         await UntilAsync("sync", 1);
         JsonNode pod = (await server.GetAsync(Pods + "/loom-b-1")).Json;
         Assert.That(
             pod["spec"]!["affinity"]!["nodeAffinity"]!.ToJsonString(),
-            Does.Contain("topology.kubernetes.io/zone").And.Contain("[\"b\"]")
+            Does.Contain("topology.kubernetes.io/zone")
+                .And.Contain("[\"b\"]")
+                .And.Contain("pool")
+                .And.Not.Contain("[\"a\"]")
+        );
+        Assert.That(
+            pod.ToJsonString(),
+            Does.Contain("loom@sha256:").And.Contain("\"runAsUser\":2000").And.Contain("\"tier\"")
         );
         Assert.That(pod["spec"]!["volumes"]!.ToJsonString(), Does.Contain("data-loom-b-1"));
         await server.UntilAsync("/apis/policy/v1/namespaces/loom/poddisruptionbudgets/loom", budget =>
             (int?)budget.Json["status"]!["expectedPods"] == 6
+        );
+
+        // The pod runs and is not ready, and the budget allows no disruption.
+        Assert.That(
+            server.Kubectl(
+                ["create", "--raw", $"{Pods}/loom-b-1/eviction?dryRun=All", "-f", "-"],
+                """{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "loom-b-1"}}"""
+            ),
+            Does.Contain("Success")
         );
 
         // Pods and their list stay until the Job has removed the members.
@@ -168,7 +239,7 @@ public sealed class ChartObjectsTests
         await SucceedAsync("sync", 1);
         Assert.That(Upgrade("membersPerZone=1"), Does.Contain("STATUS: deployed").And.Not.Contain("upgrade again"));
         await UntilAsync("member", 3);
-        Upgrade("membersPerZone=3", "image.tag=2");
+        Upgrade("membersPerZone=3", "image.digest=", "image.tag=2");
         await UntilAsync("member", 9);
 
         server.Kubectl(["apply", "-n", "loom", "--validate=strict", "-f", Chart.Example]);

@@ -92,7 +92,7 @@ public sealed class ChartPodsTests
     }
 
     [Test]
-    public async Task A_release_is_restored_from_the_backup_of_another()
+    public async Task A_release_that_lost_all_volumes_waits_and_is_restored_from_its_backup()
     {
         using S3Server s3 = new();
         string endpoint = await s3.StartBesideAsync(pods.Network, PodRunner.Gateway);
@@ -106,7 +106,7 @@ public sealed class ChartPodsTests
             "backups.schedule=2s",
             "backups.keep=1000",
         ];
-        await ScaleAsync(1, values);
+        await ScaleAsync(2, values);
         await pods.ExecAsync(First, ["put", "kept", "yes"]);
 
         // The first revision is that of the empty store.
@@ -115,10 +115,79 @@ public sealed class ChartPodsTests
             .Match(await pods.ExecAsync(First, ["backup", "list", "s3://backups/prod"], filled.IsMatch))
             .Value;
         pods.Members.ToList().ForEach(pods.LoseVolume);
+        pods.Members.ToList().ForEach(pods.Start);
+        await First.WaitUntilSaysAsync("--restore-from");
+        Assert.That(pods.Passes(First, "readinessProbe"), Is.False);
 
-        await pods.ApplyAsync(Chart.Render([.. values, "membersPerZone=1", $"restoreFrom={backup}"]));
-        Assert.That(pods.Members, Is.Empty);
-        await ScaleAsync(1, values);
+        await pods.ApplyAsync(
+            Chart.Render([.. values, "membersPerZone=2", $"restoreFrom={backup}", "restoreBumpRevision=2000000000"])
+        );
+        pods.Members.ToList().ForEach(pod => pod.Kill());
+        pods.Members.ToList().ForEach(pods.Start);
+        await SettleAsync();
+        await AllHaveTheKeyAsync();
+        await pods.ExecAsync(First, ["backup", "list", "s3://backups/prod"], text =>
+            text.Contains("-r200000000", StringComparison.Ordinal)
+        );
+
+        // The value is still set.
+        pods.LoseVolume(First);
+        pods.Start(First);
+        await SettleAsync();
+        await AllHaveTheKeyAsync();
+    }
+
+    [Test]
+    public async Task A_pod_imports_an_etcd_that_needs_a_certificate_from_an_extra_volume()
+    {
+        using X509Certificate2 authority = NewAuthority("etcd");
+        pods.Secrets["etcd"] = Issue(authority, "etcd", PodRunner.GatewayName);
+        await ScaleAsync(
+            1,
+            "zones={A,b,c}",
+            "extraVolumes[0].name=etcd",
+            "extraVolumes[0].secret.secretName=etcd",
+            "extraVolumeMounts[0].name=etcd",
+            "extraVolumeMounts[0].mountPath=/run/etcd"
+        );
+        string folder = pods.NewFolder("etcd", pods.Secrets["etcd"]);
+        string[] beside = ["-t", $"{pods.Network.Id}", "-n"];
+        using WatchedProcess etcd = new();
+        etcd.Start(
+            "nsenter",
+            [
+                .. beside,
+                Programs.Require("etcd", EtcdRelease.V35),
+                $"--data-dir={folder}/data",
+                $"--listen-client-urls=https://{PodRunner.Gateway}:2379,http://127.0.0.1:2378",
+                $"--advertise-client-urls=https://{PodRunner.Gateway}:2379",
+                $"--cert-file={folder}/tls.crt",
+                $"--key-file={folder}/tls.key",
+                $"--trusted-ca-file={folder}/ca.crt",
+                "--client-cert-auth",
+            ]
+        );
+        await etcd.WaitUntilSaysAsync("ready to serve client requests");
+        Interop.Run(
+            "nsenter",
+            [
+                .. beside,
+                Interop.Require("etcdctl"),
+                "--endpoints=127.0.0.1:2378",
+                "--command-timeout=60s",
+                "put",
+                "kept",
+                "yes",
+            ]
+        );
+
+        await pods.ExecAsync(
+            First,
+            $"context add old --endpoints https://{PodRunner.GatewayName}:2379 --cacert /run/etcd/ca.crt --cert /run/etcd/tls.crt --key /run/etcd/tls.key".Split(
+                ' '
+            )
+        );
+        await pods.ExecAsync(First, ["import", "--from", "old", "--switch", "--no-wait", "--timeout", "60s"]);
         await AllHaveTheKeyAsync();
     }
 
@@ -226,7 +295,7 @@ public sealed class ChartPodsTests
                 .Order(StringComparer.Ordinal)
                 .SequenceEqual(pods.Members.Select(pod => pod.Name))
             && string.Concat(rows.Where(row => row[3] == "voter").Select(row => row[2]).Order(StringComparer.Ordinal))
-                == "abc"
+                .Equals("abc", StringComparison.OrdinalIgnoreCase)
         );
     }
 

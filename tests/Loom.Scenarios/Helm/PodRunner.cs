@@ -15,7 +15,10 @@ namespace Loom.Scenarios.Helm;
 internal sealed class PodRunner : IDisposable
 {
     public const string Gateway = "10.0.0.1";
+    public const string GatewayName = "gateway.example";
     public const string Domain = "default.svc.cluster.local";
+
+    private const string Tmp = "/run/tmp";
 
     private readonly string root = Directory.CreateTempSubdirectory("loom-pods-").FullName;
     private readonly SortedDictionary<string, Pod> members = new(StringComparer.Ordinal);
@@ -107,8 +110,12 @@ internal sealed class PodRunner : IDisposable
             $"mount --bind {root}/hosts /etc/hosts; mount -t tmpfs none /run; mount -t tmpfs none /var/lib",
             .. pod.Container["volumeMounts"]
                 .Each()
+                // The folders and perhaps the program lie in this machine's /tmp. So the pod's own comes elsewhere.
                 .Select(mount =>
-                    $"mkdir -p {mount["mountPath"]}; mount --bind {(mount["readOnly"] is null ? "" : "-r")} {FolderOf(pod, (string)mount["name"]!)} {mount["mountPath"]}"
+                    (Volume: mount, Path: (string?)mount["mountPath"] == "/tmp" ? Tmp : (string)mount["mountPath"]!)
+                )
+                .Select(mount =>
+                    $"mkdir -p {mount.Path}; mount --bind {(mount.Volume["readOnly"] is null ? "" : "-r")} {FolderOf(pod, (string)mount.Volume["name"]!)} {mount.Path}"
                 ),
             "mount -o remount,bind,ro /; exec \"$@\"",
         ];
@@ -119,6 +126,14 @@ internal sealed class PodRunner : IDisposable
         pod.Start(
             StartInfo(["unshare", "--net", "--mount", "sh", "-ec", string.Join("; ", steps), "sh", .. command], pod)
         );
+    }
+
+    /// <summary>It is deleted with the runner.</summary>
+    public string NewFolder(string name, IEnumerable<KeyValuePair<string, string>> files)
+    {
+        string folder = Directory.CreateDirectory(Path.Combine(root, name)).FullName;
+        files.ToList().ForEach(file => File.WriteAllText(Path.Combine(folder, file.Key), file.Value));
+        return folder;
     }
 
     public void LoseVolume(Pod pod)
@@ -212,6 +227,12 @@ internal sealed class PodRunner : IDisposable
             .Environment.Keys.Where(name => name.EndsWith("_proxy", StringComparison.OrdinalIgnoreCase))
             .ToList()
             .ForEach(name => start.Environment.Remove(name));
+        start.Environment["TMPDIR"] = Tmp;
+        if (pod.Variables.TryGetValue("XDG_CONFIG_HOME", out string? home))
+        {
+            start.Environment["XDG_CONFIG_HOME"] = home.Replace("/tmp/", Tmp + "/", StringComparison.Ordinal);
+        }
+
         start.Environment["LOOM_EXIT_WITH_STDIN"] = "true";
         return start;
     }
@@ -245,19 +266,18 @@ internal sealed class PodRunner : IDisposable
             return Directory.CreateDirectory(Path.Combine(root, claim)).FullName;
         }
 
+        if (volume["emptyDir"] is not null)
+        {
+            return NewFolder($"{mount}-{starts}", []);
+        }
+
         Dictionary<string, string> files = volume["secret"] is { } secret
             ? Secrets[(string)secret["secretName"]!]
             : objects.OfKind("ConfigMap").Single(map => map.Name() == (string?)volume["configMap"]!["name"])["data"]!
                 .AsObject()
                 .ToDictionary(file => file.Key, file => (string)file.Value!);
         string[] chosen = [.. volume["secret"]?["items"].Each().Select(item => (string)item["key"]!) ?? []];
-        string folder = Directory.CreateDirectory(Path.Combine(root, $"{mount}-{starts}")).FullName;
-        foreach ((string name, string text) in files.Where(file => chosen.Length == 0 || chosen.Contains(file.Key)))
-        {
-            File.WriteAllText(Path.Combine(folder, name), text);
-        }
-
-        return folder;
+        return NewFolder($"{mount}-{starts}", files.Where(file => chosen.Length == 0 || chosen.Contains(file.Key)));
     }
 
     /// <summary>In place, because each pod has this file mounted. The Service leads to one member, which is never scaled away.</summary>
@@ -271,6 +291,7 @@ internal sealed class PodRunner : IDisposable
         string[] lines =
         [
             "127.0.0.1 localhost",
+            $"{Gateway} {GatewayName}",
             .. Members.Take(1).Select(pod => $"{pod.Address} loom.{Domain}"),
             .. Members.Select(pod => $"{pod.Address} {pod.Name}.{peers}.{Domain}"),
         ];

@@ -27,6 +27,7 @@ internal sealed class FlagsPageTests
         "backup-keep",
         "backup-keep-days",
         "restore-from",
+        "restore-bump-revision",
         "ignore-backups-of",
         "autopilot-failover-delay",
         "reported-etcd-version",

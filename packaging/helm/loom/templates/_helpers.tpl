@@ -11,10 +11,26 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "loom.labels" -}}
 {{ include "loom.selector" . }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- with .Values.labels }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{- define "loom.podLabels" -}}
+{{ include "loom.selector" . }}
+{{- with merge (dict) .Values.podLabels .Values.labels }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{/* The name of a zone's StatefulSet. A zone may have characters that DNS lacks. Takes (list ROOT ZONE). */}}
+{{- define "loom.set" -}}
+{{ include "loom.name" (first .) }}-{{ last . | lower | replace "_" "-" | replace "." "-" }}
 {{- end }}
 
 {{- define "loom.image" -}}
-{{ required "Set image.repository to where you have pushed Loom's image." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{ required "Set image.repository to where you have pushed Loom's image." .Values.image.repository }}
+{{- with .Values.image.digest }}@{{ . }}{{ else }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ end }}
 {{- end }}
 
 {{/* A pod's name in DNS is its own name, a dot, and this. */}}
@@ -50,7 +66,7 @@ So it stays until the Job has removed it from the cluster. Under helm template, 
 {{- if not (dig "status" "succeeded" 0 (lookup "batch/v1" "Job" .Release.Namespace (include "loom.syncName" .))) }}
 {{- range $set := (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
 {{- $zone := dig "spec" "selector" "matchLabels" "loom/zone" "" $set }}
-{{- if and (eq $set.metadata.name (printf "%s-%s" (include "loom.name" $) $zone)) (gt (int $set.spec.replicas) (int (get $sizes $zone))) }}
+{{- if and (eq $set.metadata.name (include "loom.set" (list $ $zone))) (gt (int $set.spec.replicas) (int (get $sizes $zone))) }}
 {{- $_ := set $sizes $zone (int $set.spec.replicas) }}
 {{- end }}
 {{- end }}
@@ -65,7 +81,7 @@ So it stays until the Job has removed it from the cluster. Under helm template, 
 {{- $entries := list }}
 {{- range $zone, $size := $sizes }}
 {{- range $i := until (int $size) }}
-{{- $pod := printf "%s-%s-%d" (include "loom.name" $) $zone $i }}
+{{- $pod := printf "%s-%d" (include "loom.set" (list $ $zone)) $i }}
 {{- $role := ternary "" "/standby" (eq $i 0) }}
 {{- $entries = append $entries (printf "%s@%s%s=%s://%s.%s:2380" $pod $zone $role (include "loom.peerScheme" $) $pod (include "loom.domain" $)) }}
 {{- end }}
@@ -73,18 +89,12 @@ So it stays until the Job has removed it from the cluster. Under helm template, 
 {{- join "," $entries }}
 {{- end }}
 
-{{/* What all pods share. They fit the Pod Security Standard "restricted". */}}
+{{/* What all pods share. */}}
 {{- define "loom.pod" -}}
 serviceAccountName: {{ include "loom.name" . }}
 automountServiceAccountToken: false
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 1654
-  runAsGroup: 1654
-  fsGroup: 1654
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+securityContext: {{ toJson .Values.podSecurityContext }}
 imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
@@ -94,21 +104,28 @@ priorityClassName: {{ quote .Values.priorityClassName }}
 {{- define "loom.container" -}}
 image: {{ include "loom.image" . | quote }}
 terminationMessagePolicy: FallbackToLogsOnError
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext: {{ toJson .Values.securityContext }}
 {{- end }}
 
-{{/* Takes (list ROOT ZONE). */}}
-{{- define "loom.inZone" -}}
-{{- if (first .).Values.zoneLabel -}}
-nodeAffinity:
-  requiredDuringSchedulingIgnoredDuringExecution:
-    nodeSelectorTerms:
-      - matchExpressions:
-          - {key: {{ quote (first .).Values.zoneLabel }}, operator: In, values: [{{ last . | quote }}]}
+{{/* The affinity of a member, as JSON. Terms of nodes are alternatives, so each must name the zone. Takes (list ROOT ZONE). */}}
+{{- define "loom.affinity" -}}
+{{- $zone := last . }}
+{{- $ := first . }}
+{{- $affinity := deepCopy $.Values.affinity }}
+{{- if $.Values.zoneLabel }}
+{{- $nodes := $affinity.nodeAffinity | default dict }}
+{{- $terms := dig "requiredDuringSchedulingIgnoredDuringExecution" "nodeSelectorTerms" list $nodes | default (list dict) }}
+{{- range $term := $terms }}
+{{- $_ := set $term "matchExpressions" (append ($term.matchExpressions | default list) (dict "key" $.Values.zoneLabel "operator" "In" "values" (list $zone))) }}
 {{- end }}
+{{- $_ := set $affinity "nodeAffinity" (set $nodes "requiredDuringSchedulingIgnoredDuringExecution" (dict "nodeSelectorTerms" $terms)) }}
+{{- end }}
+{{- if not $affinity.podAntiAffinity }}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "loom.selector" $ | fromYaml)) }}
+{{- $_ := set $affinity "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" (list (dict "weight" 100 "podAffinityTerm" $term))) }}
+{{- end }}
+{{- toJson $affinity }}
 {{- end }}
 
 {{- define "loom.claim" -}}

@@ -1,61 +1,48 @@
 {{- $name := include "loom.name" . }}
 {{- $tls := .Values.tls }}
-{{- if lt (len .Values.zones) 3 }}
-{{- fail "Set zones to three or more zones, such as {eu-west-1a,eu-west-1b,eu-west-1c}. With fewer, the loss of one would stop all writes." }}
-{{- end }}
-{{- if and $tls.clientSecret (not $tls.serverSecret) }}
-{{- fail "tls.clientSecret needs tls.serverSecret." }}
-{{- end }}
-{{- range list "name" "data-dir" "datacenter" "config-file" "initial-cluster" "form-with-standbys" "initial-cluster-token" }}
-{{- if hasKey $.Values.settings . }}
-{{- fail (printf "The chart sets %s itself. Remove it from settings." .) }}
-{{- end }}
-{{- end }}
-{{- if not .Values.restoreFrom }}
-{{- range $job := (lookup "batch/v1" "Job" .Release.Namespace "").items }}
-{{- $labels := dig "spec" "template" "metadata" "labels" dict $job }}
-{{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "app.kubernetes.io/component") "restore") (not (dig "status" "succeeded" 0 $job)) }}
-{{- fail (printf "The Job %s has not restored its volume, so the members could form an empty cluster. Nothing was changed. Wait for it, or read its log and install again." $job.metadata.name) }}
-{{- end }}
-{{- end }}
-{{- end }}
+{{- include "loom.checkValues" . }}
+{{- include "loom.checkUpgrade" . }}
 {{- $sizes := include "loom.sizes" . }}
 {{- $secrets := dict "peer" $tls.peerSecret "server" $tls.serverSecret "client" $tls.clientSecret "backup" .Values.backups.keySecret }}
 # One file for each pod. The list of members is here and not in the pods' template, so scaling restarts no pod.
+# The same holds for restoreFrom.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-members
   labels: {{- include "loom.labels" . | nindent 4 }}
+  annotations: {{- include "loom.facts" . | nindent 4 }}
 data:
   {{- range $zone, $size := fromJson $sizes }}
   {{- range $i := until (int $size) }}
-  {{ $name }}-{{ $zone }}-{{ $i }}.yaml: |
+  {{ include "loom.set" (list $ $zone) }}-{{ $i }}.yaml: |
     initial-cluster: {{ include "loom.members" (list $ $sizes) | quote }}
-    {{- if and $.Values.backups.url (eq $i 0) }}
+    {{- if $.Values.backups.url }}
+    {{- /* Each member may get a vote. So each knows the place, and forms no empty cluster beside old backups. */}}
     backup-url: {{ quote $.Values.backups.url }}
-    backup-schedule: {{ quote $.Values.backups.schedule }}
+    backup-schedule: {{ ternary $.Values.backups.schedule "off" (eq $i 0) | quote }}
     backup-keep: {{ int $.Values.backups.keep }}
     backup-keep-days: {{ int $.Values.backups.keepDays }}
-    {{- if $.Values.backups.keySecret }}
-    backup-key-file: /run/loom/backup/backup.key
     {{- end }}
+    {{- with $.Values.restoreFrom }}
+    restore-from: {{ quote . }}
+    restore-bump-revision: {{ int64 $.Values.restoreBumpRevision }}
+    {{- end }}
+    {{- if and $.Values.backups.keySecret (or $.Values.backups.url $.Values.restoreFrom) }}
+    backup-key-file: /run/loom/backup/backup.key
     {{- end }}
   {{- end }}
   {{- end }}
 {{- range $zone, $size := fromJson $sizes }}
-{{- if gt (len (printf "%s-%s" $name $zone)) 52 }}
-{{- fail (printf "%s-%s has more than 52 characters, so Kubernetes could make no pod. Choose a shorter name for the release." $name $zone) }}
-{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}-{{ $zone }}
+  name: {{ include "loom.set" (list $ $zone) }}
   labels: {{- include "loom.labels" $ | nindent 4 }}
 spec:
   serviceName: {{ $name }}-peers
-  replicas: {{ if $.Values.restoreFrom }}0{{ else }}{{ int $size }}{{ end }}
+  replicas: {{ int $size }}
   # A member is ready only with a quorum, so none may wait for another.
   podManagementPolicy: Parallel
   minReadySeconds: 10
@@ -73,7 +60,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "loom.selector" $ | nindent 8 }}
+        {{- include "loom.podLabels" $ | nindent 8 }}
         app.kubernetes.io/component: member
         loom/zone: {{ quote $zone }}
       annotations:
@@ -84,15 +71,7 @@ spec:
         {{- end }}
     spec:
       {{- include "loom.pod" $ | nindent 6 }}
-      affinity:
-        {{- include "loom.inZone" (list $ $zone) | nindent 8 }}
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {{- include "loom.selector" $ | nindent 20 }}
+      affinity: {{ include "loom.affinity" (list $ $zone) }}
       containers:
         - name: loom
           {{- include "loom.container" $ | nindent 10 }}
@@ -133,6 +112,7 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             # For kubectl exec.
             - {name: LOOM_ENDPOINTS, value: "{{ include "loom.clientScheme" $ }}://$(POD_NAME).{{ include "loom.domain" $ }}:2379"}
+            - {name: XDG_CONFIG_HOME, value: /tmp/config}
             {{- include "loom.clientTls" $ | nindent 12 }}
             {{- range $.Values.env }}
             - {{ toJson . }}
@@ -162,10 +142,18 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/loom}
             - {name: members, mountPath: /run/loom/members, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
             {{- include "loom.secretMounts" $secrets | nindent 12 }}
+            {{- range $.Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - {name: members, configMap: {name: {{ $name }}-members}}
+        - {name: tmp, emptyDir: {sizeLimit: {{ quote $.Values.tmpSize }}}}
         {{- include "loom.secretVolumes" $secrets | nindent 8 }}
+        {{- range $.Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -12,6 +12,7 @@ kind: Service
 metadata:
   name: {{ $name }}
   labels: {{- include "loom.labels" . | nindent 4 }}
+  annotations: {{ toJson .Values.service.annotations }}
 spec:
   selector:
     {{- include "loom.selector" . | nindent 4 }}
@@ -46,6 +47,8 @@ metadata:
   labels: {{- include "loom.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
+  # Otherwise two pods that are not ready could never be evicted, and so never be moved to a working node.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       {{- include "loom.selector" . | nindent 6 }}
@@ -60,10 +63,36 @@ metadata:
 data:
   {{- $seeds := list }}
   {{- range .Values.zones }}
-  {{- $seeds = append $seeds (printf "%s://%s-%s-0.%s:2380" (include "loom.peerScheme" $) $name . (include "loom.domain" $)) }}
+  {{- $seeds = append $seeds (printf "%s://%s-0.%s:2380" (include "loom.peerScheme" $) (include "loom.set" (list $ .)) (include "loom.domain" $)) }}
   {{- end }}
   Loom__Seeds: {{ join "," $seeds | quote }}
   Loom__ClusterToken: {{ include "loom.token" . | quote }}
+{{- if .Values.networkPolicy.enabled }}
+{{- $own := dict "podSelector" (dict "matchLabels" (include "loom.selector" . | fromYaml)) }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}
+  labels: {{- include "loom.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "loom.selector" . | nindent 6 }}
+      app.kubernetes.io/component: member
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 2380}]
+      from: {{ prepend .Values.networkPolicy.observers $own | toJson }}
+    - ports: [{port: 2379}]
+      {{- with .Values.networkPolicy.clients }}
+      from: {{ prepend . $own | toJson }}
+      {{- end }}
+    - ports: [{port: 2381}]
+      {{- with .Values.networkPolicy.metrics }}
+      from: {{ toJson . }}
+      {{- end }}
+{{- end }}
 {{- if .Values.serviceMonitor.enabled }}
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -71,10 +100,7 @@ kind: ServiceMonitor
 metadata:
   name: {{ $name }}
   labels:
-    {{- include "loom.labels" . | nindent 4 }}
-    {{- with .Values.serviceMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- merge (dict) .Values.serviceMonitor.labels (include "loom.labels" . | fromYaml) | toYaml | nindent 4 }}
 spec:
   selector:
     matchLabels:

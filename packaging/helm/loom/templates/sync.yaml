@@ -24,9 +24,8 @@ volumes:
 {{- end }}
 {{/* A Job cannot be changed, so another list needs another name. */}}
 {{- define "loom.syncName" -}}
-{{ include "loom.name" . | trunc 48 }}-sync-{{ include "loom.syncPod" . | sha256sum | trunc 8 }}
+{{ include "loom.name" . | trunc 48 }}-sync-{{ print (include "loom.syncPod" .) (include "loom.podLabels" .) | sha256sum | trunc 8 }}
 {{- end }}
-{{- if not .Values.restoreFrom }}
 # It adds and removes members after a change of membersPerZone, and fails until the cluster has a quorum.
 # It is no hook: helm --wait runs hooks when all pods are ready, and a new pod is ready only after this.
 apiVersion: batch/v1
@@ -39,7 +38,6 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "loom.selector" . | nindent 8 }}
+        {{- include "loom.podLabels" . | nindent 8 }}
         app.kubernetes.io/component: sync
     spec: {{- include "loom.syncPod" . | nindent 6 }}
-{{- end }}
