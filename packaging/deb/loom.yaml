@@ -19,9 +19,14 @@ listen-client-urls: http://127.0.0.1:2379
 #auto-compaction-retention: 24h
 
 # TLS, with https:// in the URLs. The group loom must be able to read these files.
-#cert-file: /etc/loom/member.crt
-#key-file: /etc/loom/member.key
+# Either name this member's folder of `loom certs init`:
+#certs: /etc/loom/certs
+# Or name your own files. The members need a CA of their own: with the clients' CA, each client could pose as a member.
+#cert-file: /etc/loom/server.crt
+#key-file: /etc/loom/server.key
+#client-cert-auth: true
 #trusted-ca-file: /etc/loom/ca.crt
-#peer-cert-file: /etc/loom/member.crt
-#peer-key-file: /etc/loom/member.key
-#peer-trusted-ca-file: /etc/loom/ca.crt
+#peer-cert-file: /etc/loom/peer.crt
+#peer-key-file: /etc/loom/peer.key
+#peer-client-cert-auth: true
+#peer-trusted-ca-file: /etc/loom/peer-ca.crt

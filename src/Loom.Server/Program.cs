@@ -28,7 +28,7 @@ internal static class Program
                     args[1..],
                     context.Environment,
                     context.Output,
-                    context.Error,
+                    JournalWriter.IfRead(context.Error, context.Environment),
                     StoreOpening.OpenAsync,
                     CancellationToken.None
                 )

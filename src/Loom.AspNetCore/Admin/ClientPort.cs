@@ -26,6 +26,9 @@ internal sealed class ClientPort(
 
     public IReadOnlyList<string> Warnings => monitor?.Warnings ?? [];
 
+    /// <inheritdoc cref="CertificateMonitor.Expired"/>
+    public string? Expired => monitor?.Expired;
+
     public IReadOnlyList<string> UrlsOf(Member member, RaftNodeStatus raft) => addresses.Of(member, raft);
 
     public PortReport? Examine() => examine?.Invoke();

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Inspection;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Doctor;
 
@@ -41,7 +42,7 @@ internal static class MemberRules
 
             bool isCritical = isNextFatal && ClusterView.IsVoter(member);
             string seen =
-                $"{member.Name} ({member.Role} in {member.Datacenter}) responds to no examined member. {Words.Sentence(member.Problem)}";
+                $"{member.Name} ({member.Role}{PlaceText.In(member.Datacenter)}) responds to no examined member. {Words.Sentence(member.Problem)}";
             if (cluster.IsMinority)
             {
                 yield return Checks.MemberUnknown.Warning(seen, member.Name);

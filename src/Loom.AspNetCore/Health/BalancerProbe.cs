@@ -2,6 +2,7 @@ using System.Globalization;
 using Loom.Platform;
 using Loom.Raft;
 using Loom.Store;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Health;
 
@@ -98,7 +99,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
 
     private BalancerResponse? Refusal() =>
         health.Stopping ? Stopping
-        : health.LocalRead() is { } unwell ? new BalancerResponse(false, unwell)
+        : (health.PortFault() ?? health.LocalRead()) is { } unwell ? new BalancerResponse(false, unwell)
         : null;
 
     private TimeSpan Age() =>
@@ -116,7 +117,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
     {
         LoomStatus status = store.Status;
         Raft.Member? leader = status.Configuration.Find(status.Raft.Leader);
-        return leader is null ? "no known member" : $"{leader.Name} in {leader.Datacenter}";
+        return leader is null ? "no known member" : leader.Name + PlaceText.In(leader.Datacenter);
     }
 
     private async ValueTask<string?> ConfirmAsync(CancellationToken cancellationToken)

@@ -8,6 +8,9 @@ namespace Loom.AspNetCore.Health;
 /// <summary>etcd's plain HTTP endpoints: /health, /livez, /readyz (and each check under them), /version.</summary>
 internal static class HealthEndpoints
 {
+    /// <summary>etcd lacks this check, so it is listed only when it fails.</summary>
+    private const string Certificate = "certificate";
+
     private static readonly string[] LiveChecks = ["serializable_read"];
     private static readonly string[] ReadyChecks =
     [
@@ -15,6 +18,7 @@ internal static class HealthEndpoints
         "serializable_read",
         "linearizable_read",
         "non_learner",
+        Certificate,
     ];
 
     public static void MapHealth(this IEndpointRouteBuilder routes, HealthProbe probe)
@@ -74,6 +78,10 @@ internal static class HealthEndpoints
         {
             reason = probe.LocalRead() is { } unwell ? "RANGE ERROR:" + unwell : "";
         }
+        else if (!IsExcluded(context, Certificate) && probe.PortFault() is { } fault)
+        {
+            reason = fault;
+        }
         else if (!probe.HasLeader)
         {
             reason = "RAFT NO LEADER";
@@ -107,7 +115,11 @@ internal static class HealthEndpoints
 
             string? reason = await RunAsync(check, probe, context.RequestAborted);
             well &= reason is null;
-            lines.Append(reason is null ? $"[+]{check} ok\n" : $"[-]{check} failed: {reason}\n");
+            lines.Append(
+                reason is null && check == Certificate ? ""
+                : reason is null ? $"[+]{check} ok\n"
+                : $"[-]{check} failed: {reason}\n"
+            );
         }
 
         if (!well)
@@ -130,6 +142,7 @@ internal static class HealthEndpoints
             "serializable_read" => probe.SerializableRead(),
             "linearizable_read" => await probe.LinearizableReadAsync(cancellationToken),
             "data_corruption" => probe.DataCorruption(),
+            Certificate => probe.PortFault(),
             _ => probe.IsLearner ? "member is a learner" : null,
         };
 

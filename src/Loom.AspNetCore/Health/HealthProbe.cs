@@ -26,6 +26,11 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
     /// <inheritdoc cref="Readiness.Refusal"/>
     public string? Refusal => Readiness.Refusal(store, Stopping);
 
+    /// <summary>
+    /// Why no new client can connect. It is no part of <see cref="Refusal"/>: a client that is connected should stay.
+    /// </summary>
+    public Func<string?> PortFault { get; set; } = static () => null;
+
     public string? Failure => Status?.Raft.Failure;
 
     public bool HasLeader => Status?.Raft is { Leader.IsNone: false, NoQuorum: false };

@@ -10,12 +10,12 @@ namespace Loom.Server.Certificates;
 /// east1/  ca.crt  server.crt  server.key  peer-ca.crt  peer.crt  peer.key
 /// root/   ca.crt  client.crt  client.key
 /// </code>
-/// No key is ever replaced. So a renewal is one rename of a file, and a node never sees half a pair.
+/// A renewal keeps the key, so it is one rename of a file. Only <see cref="AuthorityRotation"/> replaces keys.
 /// </summary>
 internal sealed class AuthorityFolder : IDisposable
 {
     /// <summary>A CA outlives the certificates that it signs first by this much.</summary>
-    private static readonly TimeSpan AuthorityMargin = TimeSpan.FromDays(3650);
+    public static readonly TimeSpan AuthorityMargin = TimeSpan.FromDays(3650);
 
     private static readonly string[] Loopback = ["localhost", "127.0.0.1", "::1"];
 
@@ -117,6 +117,32 @@ internal sealed class AuthorityFolder : IDisposable
         }
 
         return any;
+    }
+
+    /// <summary>New keys and certificates for all holders, with their hosts. All are signed before the first is written.</summary>
+    public void Reissue(TimeSpan validity)
+    {
+        List<(string Folder, string Pair, IssuedPair Issued)> all = [];
+        foreach (string name in Names)
+        {
+            string folder = Path.Combine(path, name);
+            foreach (string pair in PairsOf(name))
+            {
+                using X509Certificate2 old = X509CertificateLoader.LoadCertificateFromFile(Certificate(folder, pair));
+                all.Add((folder, pair, IssuerOf(pair).Issue(name, Issuer.HostsOf(old), UseOf(pair), validity)));
+            }
+        }
+
+        all.ForEach(one => PairFiles.Replace(one.Issued, Certificate(one.Folder, one.Pair), Key(one.Folder, one.Pair)));
+    }
+
+    /// <summary>Gives each holder the CA files as they are now.</summary>
+    public void CopyAuthorities()
+    {
+        foreach (string name in Names)
+        {
+            PairsOf(name).ToList().ForEach(pair => CopyAuthority(pair, Path.Combine(path, name)));
+        }
     }
 
     /// <summary>Which of server, peer and client the holder has.</summary>

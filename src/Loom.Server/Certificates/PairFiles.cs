@@ -17,12 +17,21 @@ internal static class PairFiles
     }
 
     /// <summary>Writes a certificate. A reader sees the whole old file or the whole new one, also after a crash.</summary>
-    public static void Replace(string path, string certificate)
+    public static void Replace(string path, string certificate) => Replace(path, certificate, ForAll);
+
+    /// <summary>The key first, and then the certificate. A node keeps its old pair until both fit.</summary>
+    public static void Replace(IssuedPair pair, string certificatePath, string keyPath)
+    {
+        Replace(keyPath, pair.Key, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        Replace(certificatePath, pair.Certificate);
+    }
+
+    private static void Replace(string path, string text, UnixFileMode mode)
     {
         string part = PartOf(path);
         try
         {
-            Write(part, certificate, ForAll);
+            Write(part, text, mode);
             File.Move(part, path, overwrite: true);
         }
         finally

@@ -6,6 +6,7 @@ using Loom.Raft.Platform;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 using Loom.Store;
+using Loom.Store.Model;
 using Loom.Store.Options;
 
 namespace Loom.Server.Hosting;
@@ -391,7 +392,7 @@ internal sealed class NodeHost
         string source = status.Configuration.Find(status.Raft.Source)?.Label ?? "no member now";
         string who = status.Raft.IsObserver
             ? $"an observer (fed by {source})"
-            : $"{self?.Name} ({role} in {self?.Datacenter})";
+            : $"{self?.Name} ({role}{PlaceText.In(self?.Datacenter)})";
 
         // An observer does not know which voters are missing.
         string placement = status.Raft.IsObserver ? "" : status.Placement;
@@ -438,12 +439,20 @@ internal sealed class NodeHost
 
         // A start that fails is told in one sentence by RunAsync.
         logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
-        logging.AddSimpleConsole(console =>
+        if (output is JournalWriter)
         {
-            console.SingleLine = true;
-            console.TimestampFormat = "HH:mm:ss.fff ";
-            console.ColorBehavior = Microsoft.Extensions.Logging.Console.LoggerColorBehavior.Disabled;
-        });
+            logging.AddSystemdConsole();
+        }
+        else
+        {
+            logging.AddSimpleConsole(console =>
+            {
+                console.SingleLine = true;
+                console.TimestampFormat = "HH:mm:ss.fff ";
+                console.ColorBehavior = Microsoft.Extensions.Logging.Console.LoggerColorBehavior.Disabled;
+            });
+        }
+
         logging.Services.Configure<Microsoft.Extensions.Logging.Console.ConsoleLoggerOptions>(o =>
             o.LogToStandardErrorThreshold = LogLevel.Trace
         );

@@ -150,9 +150,12 @@ internal sealed class NodeServer : IAsyncDisposable
             }
 
             application.Services.GetRequiredService<NodeMetrics>().Start();
-            application
-                .Services.GetRequiredService<ClientPort>()
-                .Start(() => NodePortReport.Of(settings), tls is null ? null : () => tls.Certificates);
+            ClientPort port = application.Services.GetRequiredService<ClientPort>();
+            port.Start(() => NodePortReport.Of(settings), tls is null ? null : () => tls.Certificates);
+
+            // The clients of --auto-tls check no certificate, so its end does not stop them.
+            application.Services.GetRequiredService<HealthProbe>().PortFault = () =>
+                settings.ClientAutoTls ? null : port.Expired;
             await ListenAsync(application, settings, cancellationToken);
             return new NodeServer(application);
         }

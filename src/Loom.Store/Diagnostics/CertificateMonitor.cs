@@ -58,6 +58,12 @@ internal sealed class CertificateMonitor : IDisposable
     /// <summary>One for each certificate that has expired, or expires soon.</summary>
     public IReadOnlyList<string> Warnings => warnings;
 
+    /// <summary>The warning of a certificate that has expired. Null: none has.</summary>
+    public string? Expired =>
+        time.GetUtcNow() is var now && certificates.FirstOrDefault(one => one.NotAfter < now) is { } ended
+            ? Warning(ended, now)
+            : null;
+
     public void Dispose()
     {
         timer.Dispose();

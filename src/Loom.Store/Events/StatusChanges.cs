@@ -37,7 +37,7 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
     }
 
     private static string Title(Member member) =>
-        member.Name.Length == 0 ? member.Id.ToString() : $"{member.Name} in {member.Datacenter}";
+        member.Name.Length == 0 ? member.Id.ToString() : member.Name + PlaceText.In(member.Datacenter);
 
     private static string RoleOf(Member member) => member.Role.ToString().ToLowerInvariant();
 

@@ -12,8 +12,8 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Cli;
 
 /// <summary>
-/// Goal: what <c>loom certs</c> makes can be used as it says, keys are their user's alone, and no key is ever
-/// replaced.
+/// Goal: what <c>loom certs</c> makes can be used as it says, keys are their user's alone, and only a rotation
+/// replaces a key.
 /// </summary>
 [TestFixture]
 [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
@@ -121,7 +121,7 @@ internal sealed class CertsCommandTests
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task No_command_replaces_a_key_and_a_refused_one_changes_no_file()
+    public async Task No_renewal_replaces_a_key_and_a_refused_one_changes_no_file()
     {
         await SucceedAsync("init a=a.example,*.a.example");
         await SucceedAsync("add-member b=10.0.0.2");
@@ -230,6 +230,64 @@ internal sealed class CertsCommandTests
             );
     }
 
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_rotation_shuts_a_leaked_key_out_and_each_step_works_with_the_one_before()
+    {
+        await SucceedAsync("init east1=127.0.0.1 west1=127.0.0.1 south1=127.0.0.1");
+        await using ServedCluster cluster = new(clientTls: true, peerTls: true);
+        for (int i = 0; i < ServedCluster.Count; i++)
+        {
+            cluster.Start(i, "--certs", At(ServedCluster.Name(i)));
+        }
+
+        await cluster.ReadyAsync();
+        string leaked = Keep("root", "leaked");
+        string leakedPeer = Keep("east1", "leaked-member");
+        Assert.That((await CertsAsync("rotate issue")).Error, Does.Contain("first run: loom certs rotate trust"));
+        foreach (string step in (string[])["trust", "trust", "issue", "revoke"])
+        {
+            string client = Keep("root", Path.GetRandomFileName()),
+                member = Keep("east1", Path.GetRandomFileName());
+            await SucceedAsync("rotate " + step);
+            Assert.That(Vouches($"{member}/peer-ca.crt", At("west1/peer.crt")), Is.True, step);
+            Assert.That(Vouches(At("west1/peer-ca.crt"), $"{member}/peer.crt"), Is.True, step);
+            await UntilAsync(client, ExitCode.Ok);
+            await UntilAsync(At("root"), ExitCode.Ok);
+            if (step == "trust")
+            {
+                Assert.That(
+                    (await CertsAsync("rotate revoke")).Error,
+                    Does.Contain("first run: loom certs rotate issue")
+                );
+            }
+        }
+
+        File.Copy(At("ca.crt"), $"{leaked}/ca.crt", overwrite: true);
+        await UntilAsync(leaked, ExitCode.Unreachable);
+        Assert.That(Vouches(At("west1/peer-ca.crt"), $"{leakedPeer}/peer.crt"), Is.False);
+        Assert.That(File.ReadAllText(At("root/client.key")), Is.Not.EqualTo(File.ReadAllText($"{leaked}/client.key")));
+        Assert.That(
+            Directory.GetFiles(At(""), "*.key", SearchOption.AllDirectories).Select(File.GetUnixFileMode),
+            Has.Exactly(9).Items.And.All.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite)
+        );
+        await SucceedAsync("add-client ann");
+        await UntilAsync(At("ann"), ExitCode.Ok);
+
+        string Keep(string holder, string name)
+        {
+            Interop.Run("cp", ["-r", At(holder), Path.Combine(directory, name)]);
+            return Path.Combine(directory, name);
+        }
+
+        Task UntilAsync(string folder, int code) =>
+            Wait.UntilAsync(
+                () => CommandRun.OfAsync("--endpoints", cluster.Endpoint(0), "--certs", folder, "put", "k", "v"),
+                run => run.Code == code,
+                run => run.Error
+            );
+    }
+
     private async Task<string> ShownAsync(string endpoint)
     {
         using TcpClient tcp = new();
@@ -244,11 +302,10 @@ internal sealed class CertsCommandTests
 
     private static bool Vouches(string ca, string certificate)
     {
-        using X509Certificate2 root = X509CertificateLoader.LoadCertificateFromFile(ca);
         using X509Certificate2 leaf = X509CertificateLoader.LoadCertificateFromFile(certificate);
         using X509Chain chain = new();
         chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        chain.ChainPolicy.CustomTrustStore.Add(root);
+        chain.ChainPolicy.CustomTrustStore.ImportFromPemFile(ca);
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         return chain.Build(leaf);
     }

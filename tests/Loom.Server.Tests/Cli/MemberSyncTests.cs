@@ -26,6 +26,27 @@ internal sealed class MemberSyncTests
             Throws.TypeOf<CommandException>().With.Message.Contains("lacks the voter A")
         );
 
+    [TestCase("east", "http://b:1", "has a at http://b:1, and the cluster has it at http://a:1")]
+    [TestCase("east", "https://a:1", "has a at https://a:1")]
+    [TestCase("west", "http://a:1", "datacenter 'west', and the cluster has it in 'east'")]
+    public void A_member_in_another_place_is_not_called_the_same(string datacenter, string url, string says) =>
+        Assert.That(
+            () =>
+                MemberSync.Changes(
+                    [new InitialMember("a", datacenter, MemberRole.Voter, [url])],
+                    [
+                        new ClusterMember
+                        {
+                            Name = "a",
+                            Datacenter = "east",
+                            Role = "voter",
+                            PeerUrls = ["http://a:1"],
+                        },
+                    ]
+                ),
+            Throws.TypeOf<CommandException>().With.Message.Contains(says)
+        );
+
     private static string Changes(string members, string listed)
     {
         string[] names = members.Split(' ');
@@ -43,6 +64,7 @@ internal sealed class MemberSyncTests
                             Id = (ulong)i,
                             Name = name,
                             Datacenter = PlaceOf(name),
+                            PeerUrls = [$"http://{name}:1"],
                             Role = char.IsUpper(name[0]) ? "voter" : "standby",
                         }
                 ),

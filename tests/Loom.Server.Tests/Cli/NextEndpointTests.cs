@@ -1,4 +1,6 @@
 using Loom.Raft;
+using Loom.Server.Cli;
+using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 using Loom.Store;
 using Loom.TestNodes;
@@ -51,6 +53,35 @@ internal sealed class NextEndpointTests
         );
 
         Assert.That((get.Code, get.Output), Is.EqualTo((ExitCode.Ok, "k\n")), get.Error);
+    }
+
+    [Test]
+    public async Task A_read_goes_on_if_the_first_member_reaches_no_good_copy()
+    {
+        await using TestNode first = await TestNode.StartAsync();
+        await using TestNode second = await TestNode.StartAsync();
+        await second.Store.PutAsync("k", "v");
+        await using CommandClient client = new(
+            [first.Endpoint, second.Endpoint],
+            ClientTls.Of("", "", "", skipVerify: false),
+            Login.Of("", "", _ => null),
+            Wait.Timeout,
+            CancellationToken.None
+        );
+
+        // Only the second has the key.
+        Task<int> CountAsync(string key) =>
+            client.ReadAsync(async store =>
+                (await store.RangeAsync(new(KeyRange.Prefix(key)), ReadConsistency.Linearizable)).Count > 0
+                    ? 1
+                    : throw new LoomException(LoomErrorCode.Corruption, "The record is damaged.")
+            );
+
+        Assert.That(await CountAsync("k"), Is.EqualTo(1));
+        Assert.That(
+            (await Assert.CatchAsync<CommandException>(() => CountAsync("lost")))!.Code,
+            Is.EqualTo("LOOM1020")
+        );
     }
 
     [TestCase("https://127.0.0.1:1,http://127.0.0.1:2")]

@@ -5,6 +5,7 @@ using Loom.Server.Hosting;
 using Loom.Server.Tests.Configuration;
 using Loom.Store.Options;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Tls;
 
@@ -110,7 +111,43 @@ internal sealed class NodeCertificatesTests
     }
 
     [Test]
-    public void An_expired_certificate_is_a_warning()
+    [Category(Tier.Slow)]
+    public async Task A_node_with_an_expired_certificate_lives_and_is_not_ready_until_it_is_renewed()
+    {
+        IssuedPair good = new(File.ReadAllText(folder["server.crt"]), File.ReadAllText(folder["server.key"]));
+        Expire();
+        string metrics = $"http://127.0.0.1:{FreePorts.Take()}";
+        using WatchedProcess node = NodeProgram.Serve(
+            folder[""],
+            [
+                $"--listen-client-urls=https://127.0.0.1:{FreePorts.Take()}",
+                $"--listen-metrics-urls={metrics}",
+                $"--cert-file={folder["server.crt"]}",
+                $"--key-file={folder["server.key"]}",
+            ]
+        );
+        await node.WaitUntilReadyAsync();
+        using HttpClient http = new();
+        Task UntilAsync(string path, string text) =>
+            Wait.UntilAsync(
+                async () =>
+                {
+                    using HttpResponseMessage response = await http.GetAsync(new Uri(metrics + path));
+                    return $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync()}";
+                },
+                said => said.Contains(text, StringComparison.Ordinal),
+                said => said
+            );
+
+        await UntilAsync("/readyz", "[-]certificate failed: The client certificate");
+        await UntilAsync("/health", "expired at");
+        await UntilAsync("/livez", "200 ok");
+        await UntilAsync("/readyz?exclude=certificate", "200 ok");
+        folder.Write("server", good);
+        await UntilAsync("/readyz", "200 ok");
+    }
+
+    private void Expire()
     {
         using System.Security.Cryptography.ECDsa key = System.Security.Cryptography.ECDsa.Create();
         using X509Certificate2 expired = new CertificateRequest(
@@ -119,6 +156,12 @@ internal sealed class NodeCertificatesTests
             System.Security.Cryptography.HashAlgorithmName.SHA256
         ).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-2), DateTimeOffset.UtcNow.AddDays(-1));
         folder.Write("server", new IssuedPair(expired.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem()));
+    }
+
+    [Test]
+    public void An_expired_certificate_is_a_warning()
+    {
+        Expire();
         Assert.That(
             Open(
                 Settings(

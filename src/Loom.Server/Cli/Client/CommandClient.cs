@@ -72,9 +72,32 @@ internal sealed class CommandClient : IAsyncDisposable
 
     public bool IsSecure(string endpoint) => ClientSettings.IsSecure(ClientSettings.UrlOf(endpoint, Tls.IsAsked)!);
 
-    /// <summary>Runs reads of the store.</summary>
+    /// <summary>Runs reads of the store. A member may reach no good copy of a record, so each endpoint is asked then.</summary>
     /// <exception cref="CommandException">One has failed.</exception>
-    public Task<T> ReadAsync<T>(Func<LoomClient, ValueTask<T>> reads) => RunAsync(reads, write: false);
+    public async Task<T> ReadAsync<T>(Func<LoomClient, ValueTask<T>> reads)
+    {
+        try
+        {
+            return await RunAsync(reads, write: false);
+        }
+        catch (CommandException damage) when (damage.Code == LoomError.NameOf(LoomErrorCode.Corruption))
+        {
+            foreach (string endpoint in Endpoints.Where(one => one != LastEndpoint))
+            {
+                await using CommandClient other = At([endpoint]);
+                try
+                {
+                    return await other.RunAsync(reads, write: false);
+                }
+                catch (CommandException)
+                {
+                    // The first error names the record.
+                }
+            }
+
+            throw;
+        }
+    }
 
     /// <summary>Runs a change of the store.</summary>
     /// <exception cref="CommandException">It has failed. The message says whether it was applied.</exception>

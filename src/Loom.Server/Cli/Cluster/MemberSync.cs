@@ -31,9 +31,14 @@ internal static class MemberSync
         return command;
     }
 
-    /// <exception cref="CommandException">A voter is not listed, and no listed standby can take its vote.</exception>
+    /// <exception cref="CommandException">A voter is not listed, and no listed standby can take its vote. Or a member has another place.</exception>
     public static MemberChange[] Changes(IReadOnlyList<InitialMember> listed, IReadOnlyList<ClusterMember> members)
     {
+        foreach (InitialMember one in listed)
+        {
+            RequireSamePlace(one, [.. members.Where(member => member.Name == one.Name)]);
+        }
+
         ClusterMember[] leaving = [.. members.Where(member => listed.All(one => one.Name != member.Name))];
 
         // Best a standby that runs. The leader refuses one that has not caught up.
@@ -61,6 +66,33 @@ internal static class MemberSync
                 .Select(voter => new MemberChange { Kind = "promote", Id = Successor(voter, spare).Id }),
             .. leaving.Select(member => new MemberChange { Kind = "remove", Id = member.Id }),
         ];
+    }
+
+    /// <summary>Only the member itself can prove a new address. A member that lost its disk is there twice.</summary>
+    private static void RequireSamePlace(InitialMember listed, ClusterMember[] named)
+    {
+        if (named is not [var first, ..])
+        {
+            return;
+        }
+
+        if (listed.Datacenter.Length > 0 && named.All(member => member.Datacenter != listed.Datacenter))
+        {
+            throw CommandException.Failure(
+                $"the list puts {listed.Name} into the datacenter '{listed.Datacenter}', and the cluster has it in '{first.Datacenter}'. Nothing was changed",
+                "correct the list, or list a member of another name in its place"
+            );
+        }
+
+        if (!named.Any(member => Urls(member.PeerUrls).SetEquals(Urls(listed.PeerUrls))))
+        {
+            throw CommandException.Failure(
+                $"the list has {listed.Name} at {string.Join(',', listed.PeerUrls)}, and the cluster has it at {string.Join(',', first.PeerUrls)}. Nothing was changed",
+                $"correct the list, or start {listed.Name} at the new address with its data directory; the cluster then records it"
+            );
+        }
+
+        static HashSet<Uri> Urls(IEnumerable<string> urls) => [.. urls.Select(url => new Uri(url))];
     }
 
     private static ClusterMember Successor(ClusterMember voter, List<ClusterMember> spare)

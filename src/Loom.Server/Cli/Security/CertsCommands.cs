@@ -39,6 +39,7 @@ internal sealed class CertsCommands(CommandLineOptions common)
                 CertificateHolder.ParseClient
             ),
             certs.Renew(),
+            certs.Rotate(),
             certs.List(),
         };
     }
@@ -110,7 +111,63 @@ internal sealed class CertsCommands(CommandLineOptions common)
             authority.Renew(holders, validity);
             CertificateTable.Write(session.Data, path, [.. holders.Select(holder => holder.Name)]);
             session.Note("note: copy the new .crt files to their machines; a running member needs no restart");
+            session.Note("note: the keys stay. If one has leaked, run: loom certs rotate trust");
         });
+    }
+
+    private Command Rotate() =>
+        new("rotate", "Replace the CAs and all keys in three steps, for example after a key has leaked")
+        {
+            WithFolder(
+                new("trust", "Step 1: make new CAs, and trust them beside the old ones") { time },
+                mustExist: true,
+                (parsed, session, path) =>
+                {
+                    new AuthorityRotation(path).Trust(time.Read(parsed));
+                    NoteNextStep(session, "loom certs rotate issue");
+                }
+            ),
+            WithFolder(
+                new("issue", "Step 2: give every member and client new keys, signed by the new CAs") { time },
+                mustExist: true,
+                (parsed, session, path) =>
+                {
+                    AuthorityRotation rotation = new(path);
+                    RequireStep(rotation.IsTrusted, "no new CA is trusted", "loom certs rotate trust");
+                    rotation.Issue(time.Read(parsed));
+                    CertificateTable.Write(session.Data, path);
+                    NoteNextStep(session, "loom certs rotate revoke");
+                }
+            ),
+            WithFolder(
+                new("revoke", "Step 3: stop trusting the old CAs, and all that they have signed"),
+                mustExist: true,
+                (_, session, path) =>
+                {
+                    AuthorityRotation rotation = new(path);
+                    RequireStep(
+                        !rotation.IsPending,
+                        "the members and clients still need the old CA",
+                        "loom certs rotate issue"
+                    );
+                    session.Note(
+                        rotation.Revoke()
+                            ? "note: copy every folder to its machine. Until then, that machine accepts the old keys"
+                            : "note: the folders trust no old CA. To replace the present one, run: loom certs rotate trust"
+                    );
+                }
+            ),
+        };
+
+    private static void NoteNextStep(CommandSession session, string step) =>
+        session.Note($"note: copy every folder to its machine. When all members and clients use it, run: {step}");
+
+    private static void RequireStep(bool isDone, string problem, string step)
+    {
+        if (!isDone)
+        {
+            throw CommandException.Failure($"{problem}, and nothing was changed", $"first run: {step}");
+        }
     }
 
     private Command List() =>
