@@ -140,7 +140,7 @@ public sealed class ChartPodsTests
     [Test]
     public async Task A_pod_imports_an_etcd_that_needs_a_certificate_from_an_extra_volume()
     {
-        using X509Certificate2 authority = NewAuthority("etcd");
+        using X509Certificate2 authority = NewAuthority("authority");
         pods.Secrets["etcd"] = Issue(authority, "etcd", PodRunner.GatewayName);
         await ScaleAsync(
             1,
