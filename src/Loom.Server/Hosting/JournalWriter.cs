@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Text;
+using Loom.Platform;
 
 namespace Loom.Server.Hosting;
 
@@ -10,9 +11,11 @@ internal sealed class JournalWriter(TextWriter inner) : TextWriter
 
     /// <summary>Every descendant of a service inherits the variable, so the stream that it names must be this one.</summary>
     public static TextWriter IfRead(TextWriter error, IDictionary environment) =>
-        environment["JOURNAL_STREAM"] is string stream
+        NativeCalls.IsLinux
+        && environment["JOURNAL_STREAM"] is string stream
         && stream.Split(':') is [_, var inode]
-        && new FileInfo("/proc/self/fd/2").LinkTarget?.EndsWith($":[{inode}]", StringComparison.Ordinal) == true
+        && new FileInfo(NativeCalls.OfThisProcess("fd/2")).LinkTarget?.EndsWith($":[{inode}]", StringComparison.Ordinal)
+            == true
             ? new JournalWriter(error)
             : error;
 
