@@ -301,7 +301,8 @@ public sealed class LoomOptions
 
     /// <summary>
     /// By how many revisions <see cref="RestoreFrom"/> raises the revision. Give all voters the same. If a cluster has
-    /// served since the same backup was restored, it must be larger than that cluster's revision. Default 1,000,000,000.
+    /// served since the same backup was restored, it must be larger than that cluster's revision.
+    /// Default 1000000000; 1 to 2305843009213693951.
     /// </summary>
     public long RestoreRevisionBump { get; set; } = LoomBackup.DefaultRevisionBump;
 
