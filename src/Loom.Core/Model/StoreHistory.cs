@@ -8,6 +8,7 @@ namespace Loom.Store.Model;
 /// </summary>
 /// <param name="number">How many histories the store has left before.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and late callers must find it.")]
+[SuppressMessage("Performance", "CA1852", Justification = "Loom.Client derives from it.")]
 internal class StoreHistory(int number = 0)
 {
     private readonly CancellationTokenSource ended = new();

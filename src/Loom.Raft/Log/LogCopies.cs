@@ -1,5 +1,4 @@
 using System.IO.Hashing;
-using Loom.Raft.Model;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Loom.Platform;
-using Loom.Raft.Model;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
