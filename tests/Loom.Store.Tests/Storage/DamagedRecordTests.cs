@@ -103,7 +103,9 @@ internal sealed class DamagedRecordTests
 
         await store.DeleteAsync(new DeleteOperation(KeyRange.Prefix("fill/")));
         await store.Maintenance.CompactAsync(await store.PutAsync(Key, "new"u8.ToArray()));
-        await Wait.UntilAsync(() => store.Status.Warnings.Count == 0 && Records.BeginAddress >= Records.Device.PageBytes);
+        await Wait.UntilAsync(() =>
+            store.Status.Warnings.Count == 0 && Records.BeginAddress >= Records.Device.PageBytes
+        );
 
         await store.DisposeAsync();
         store = await LoomStore.OpenAsync(options);
