@@ -1,8 +1,10 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using Loom.Raft.Consensus;
-using Loom.Raft.Diagnostics;
 using Loom.Raft.Model;
+#if LOOM_MUTATIONS
+using Loom.Raft.Diagnostics;
+#endif
 
 namespace Loom.Raft.Log;
 

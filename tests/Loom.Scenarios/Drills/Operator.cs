@@ -108,7 +108,7 @@ internal sealed partial class Operator(Site site)
                 "--endpoints",
                 Endpoints
             ),
-            { Code: "clock-offset" } when Names(finding, "Synchronize the clocks") => SetDateAsync(finding.Members),
+            { Code: "clock-offset" } when Names(finding, "Synchronize the clocks of all machines") => SetDateAsync(),
             _ when finding.Seen.Contains("--restore-from", StringComparison.Ordinal) => RestoreAsync(finding),
             _ when finding.Seen.Contains("loom recover", StringComparison.Ordinal)
                     && cluster.Members.All(member => member.IsRunning) => RecoverAsync(),
@@ -127,9 +127,9 @@ internal sealed partial class Operator(Site site)
         }
     }
 
-    private async Task SetDateAsync(string[] names)
+    private async Task SetDateAsync()
     {
-        foreach (MemberProcess member in names.Select(name => cluster[name]))
+        foreach (MemberProcess member in cluster.Members.Where(member => member.Environment is { Count: > 0 }))
         {
             site.Note($"corrects the date of {member.Name}");
             member.Environment = null;
@@ -219,5 +219,5 @@ internal sealed partial class Operator(Site site)
 
     private sealed record Report(Finding[] Findings);
 
-    private sealed record Finding(string Code, string Severity, string[] Members, string Seen, string Fix);
+    private sealed record Finding(string Code, string Severity, string Seen, string Fix);
 }
