@@ -243,7 +243,8 @@ internal sealed class LoomLeasesTests
         waiting.Add(renewals.RenewAsync(callers[1], 2, default));
         for (int i = 0; i < Callers + 2; i++)
         {
-            await Wait.UntilAsync(() => gates.Count > i);
+            // One place at a time: two senders would race each other on the way to the list.
+            await Wait.UntilAsync(() => gates.Count >= Math.Min(i + LeaseRenewals.MaxUnderWay, Callers + 2));
             gates[i].SetResult();
         }
 

@@ -106,7 +106,7 @@ internal sealed record LogCopies((long Index, long Term) Base, List<Entry> Entri
     public static LogCopies Find(IFileSystem files, string directory, ulong clusterId, WantedEntries wanted)
     {
         LogCopies found = new(BaseOf(files, directory, clusterId), [], []);
-        (HashSet<long> indexes, HashSet<ulong> hashes) = ([], [.. wanted.Configurations]);
+        (SortedSet<long> indexes, SortedSet<ulong> hashes) = ([], [.. wanted.Configurations]);
         (long left, long bytes) = (wanted.Count, 0);
         using IEnumerator<SalvagedRecord> records = SegmentHeader
             .SequencesIn(files, directory)

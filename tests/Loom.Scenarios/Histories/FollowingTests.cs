@@ -290,7 +290,7 @@ public sealed class FollowingTests
     }
 
     /// <summary>Each write fails until its error gives this reason. None reaches the cluster at the addresses.</summary>
-    private static Task RefusesAsync(ILoomStore[] fleet, string why) =>
+    private static Task<string[]> RefusesAsync(ILoomStore[] fleet, string why) =>
         Task.WhenAll(
             fleet.Select(store =>
                 Wait.UntilAsync(
