@@ -16,10 +16,12 @@ namespace Loom.Store;
 /// <param name="log">Gets the name of the backup.</param>
 internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode> node, string folder, ILogger log)
 {
-    private volatile LoomBackupReport? kept;
+    private volatile LoomBackupReport[] kept = [];
 
-    /// <summary>For the status, until an operator has moved or deleted the newest such file.</summary>
-    public string? Warning() => kept is { } copy && File.Exists(copy.Path) ? Describe(copy) : null;
+    /// <summary>The newest backup that an operator has not moved or deleted yet.</summary>
+    public LoomBackupReport? Kept => kept.LastOrDefault(copy => File.Exists(copy.Path));
+
+    public string? Warning() => Kept is { } copy ? Describe(copy) : null;
 
     /// <exception cref="IOException">The backup cannot be written. The message is for the operator.</exception>
     public async Task BeforeNewHistoryAsync(HistoryEnd end)
@@ -29,7 +31,7 @@ internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode>
         {
             try
             {
-                kept = await SaveAsync().ConfigureAwait(false);
+                kept = [.. kept.Where(copy => File.Exists(copy.Path)), await SaveAsync().ConfigureAwait(false)];
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or LoomException or RaftException)
             {
@@ -39,7 +41,7 @@ internal sealed class ObserverHistories(LoomStateMachine machine, Func<RaftNode>
                 );
             }
 
-            log.LogWarning(StoreEvents.CopyKept, "{Copy}", Describe(kept));
+            log.LogWarning(StoreEvents.CopyKept, "{Copy}", Describe(kept[^1]));
         }
 
         machine.EndHistoryAtSwitch(end.Reason);

@@ -43,6 +43,13 @@ internal static class Checks
         "Start the members. If all are lost, save the observer's data: loom backup save FILE --endpoints OBSERVER. Restore that file: docs/operate/restore.md. The observer then follows by itself. Restart it only to give its data up."
     );
 
+    public static readonly Check ObserverNewer = Add(
+        "observer-newer",
+        "An observer had writes that the cluster has lost",
+        "The members came back from a backup, from a minority, or from older copies of their disks. The observer had later writes, which callers saw acknowledged. It keeps them in a backup, which is not encrypted.",
+        "To read that backup, run: loom backup restore FILE --data-dir COPY --bump-revision 0. Serve COPY on other ports, and write back the keys that you need. Then move FILE to a lasting disk, or delete it. If there is no file yet, read the observer's log, and do not restart it."
+    );
+
     public static readonly Check MemberUnknown = Add(
         "member-unknown",
         "Nothing is known of a member",

@@ -8,7 +8,23 @@ namespace Loom.AspNetCore.Doctor;
 internal static class MemberRules
 {
     public static IEnumerable<Finding> Of(ClusterView cluster) =>
-        [.. Leader(cluster), .. Absent(cluster), .. cluster.Examined.SelectMany(one => Own(one, cluster))];
+        [
+            .. Leader(cluster),
+            .. Absent(cluster),
+            .. Newer(cluster),
+            .. cluster.Examined.SelectMany(one => Own(one, cluster)),
+        ];
+
+    /// <summary>An observer may have asked several members. The one that feeds it knows its file.</summary>
+    private static IEnumerable<Finding> Newer(ClusterView cluster) =>
+        from observer in cluster.Examined.SelectMany(one => one.Root.NewerObservers)
+        group observer.File by observer.Name into files
+        from file in files.Where(one => one.Length > 0).Distinct().DefaultIfEmpty()
+        select Checks.ObserverNewer.Warning(
+            file is null
+                ? $"The observer {files.Key} has writes that the cluster has lost, and no backup of them yet."
+                : $"The observer {files.Key} has kept writes that the cluster has lost, in its file {file}."
+        );
 
     private static IEnumerable<Finding> Leader(ClusterView cluster)
     {

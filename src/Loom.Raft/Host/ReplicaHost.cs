@@ -138,6 +138,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             ObserverLevel = Feed.Thread.Level is < int.MaxValue and int level ? level : 0,
             ObserverClocks = Feed.Thread.Clocks,
             RefusedCluster = Feed.Visits.RefusedCluster,
+            NewerObservers = Feed.Visits.Newer,
         };
     }
 

@@ -192,7 +192,7 @@ internal sealed class SourceFollower
         string name = Dialler.Members?.Find(connection.Source)?.Label ?? $"{connection.Source}";
         found(Dialler.ClusterId);
         (current, problem, obstacle) = (connection, null, null);
-        context.NewThread("loom observe send", () => connection.SendAll(clock)).Start();
+        context.NewThread("loom observe send", () => connection.SendAll(clock, context.Options.KeptCopy)).Start();
         context.Log.LogInformation(RaftEvents.SourceFound, "The member {Source} feeds this observer", name);
         try
         {

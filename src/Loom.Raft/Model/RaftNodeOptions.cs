@@ -153,6 +153,9 @@ public sealed class RaftNodeOptions
     /// </summary>
     internal Func<Model.HistoryEnd, Task>? BeforeNewHistory { get; set; }
 
+    /// <summary>On an observer: the file that has its state of a lost history, while that exists. Its source hears of it.</summary>
+    internal Func<string?> KeptCopy { get; set; } = static () => null;
+
     /// <summary>
     /// For tests: frames received from a datacenter are held, in order per peer, for this time (the demo's WAN).
     /// Default empty.

@@ -44,6 +44,9 @@ public sealed record RaftNodeStatus
     /// <summary>The cluster of an observer that this member has just refused, because it does not continue it. 0: none.</summary>
     internal ulong RefusedCluster { get; init; }
 
+    /// <summary>Up to ten observers that have, or have kept, entries which this cluster has lost.</summary>
+    internal IReadOnlyList<Model.NewerObserver> NewerObservers { get; init; } = [];
+
     /// <summary>Last index in the log here.</summary>
     public long LastIndex { get; init; }
 

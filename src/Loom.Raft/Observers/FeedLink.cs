@@ -169,7 +169,7 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
 
         if (!contains)
         {
-            source.Visits.IsNewer(request.Position, own.Cluster);
+            source.Visits.IsNewer(observer.From, observer.Name, request.Position, own.Cluster);
         }
 
         connection.Send(FrameKind.NewHistory, source.Encode(own, static (writer, one) => one.Encode(writer)));

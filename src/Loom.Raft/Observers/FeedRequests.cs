@@ -41,7 +41,9 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
                 source.Member.ReadIndex(round.MayUseLease, index => Respond(new ReadResponse(round.Context, index)));
                 break;
             case FrameKind.Ping when !body.IsEmpty:
-                (echo, Clock) = SourceClock.DecodePing(body, name, source.Now());
+                WireReader ping = new(body);
+                (echo, Clock) = SourceClock.DecodePing(ref ping, name, source.Now());
+                source.Visits.Keeps(observer, name, ping.Text());
                 break;
             case FrameKind.Ping:
                 break;

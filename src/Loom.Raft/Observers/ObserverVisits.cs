@@ -14,12 +14,18 @@ internal sealed class ObserverVisits(Func<long> now, ILogger log)
     // A refused observer dials again within a second, unless other addresses hold it up.
     private const long Memory = 15_000_000_000;
 
+    private const int MostNewer = 10;
+
     private readonly LogThrottle refusedLine = new();
     private readonly LogThrottle newerLine = LogThrottle.EveryTenSeconds();
     private volatile Refusal? last;
+    private volatile Visit[] newer = [];
 
     /// <inheritdoc cref="RaftNodeStatus.RefusedCluster"/>
     public ulong RefusedCluster => last is { } known && now() - known.At < Memory ? known.Cluster : 0;
+
+    /// <inheritdoc cref="RaftNodeStatus.NewerObservers"/>
+    public NewerObserver[] Newer => [.. newer.Where(IsRecent).Select(visit => visit.Observer)];
 
     public void Refused(ulong cluster)
     {
@@ -34,8 +40,12 @@ internal sealed class ObserverVisits(Func<long> now, ILogger log)
         }
     }
 
-    public void IsNewer(in HistoryPosition observer, ulong own)
+    /// <summary>Each ping names the backup that its observer has kept. Empty: there is none, or none any more.</summary>
+    public void Keeps(MemberId id, string name, string file) => Note(id, file.Length > 0 ? new(name, file) : null);
+
+    public void IsNewer(MemberId id, string name, in HistoryPosition observer, ulong own)
     {
+        Note(id, new(name, ""));
         if (newerLine.TryTake(now()))
         {
             log.LogWarning(
@@ -47,5 +57,18 @@ internal sealed class ObserverVisits(Func<long> now, ILogger log)
         }
     }
 
+    private bool IsRecent(Visit visit) => now() - visit.At < Memory;
+
+    private void Note(MemberId id, NewerObserver? observer)
+    {
+        if (observer is not null || newer.Length > 0)
+        {
+            Visit[] own = observer is null ? [] : [new(id, observer, now())];
+            newer = [.. newer.Where(visit => visit.Id != id && IsRecent(visit)).Concat(own).Take(MostNewer)];
+        }
+    }
+
     private sealed record Refusal(ulong Cluster, long At);
+
+    private sealed record Visit(MemberId Id, NewerObserver Observer, long At);
 }

@@ -10,6 +10,7 @@ namespace Loom.Raft.Observers;
 /// result back, for the doctor. Safe from any thread.
 /// <code>
 ///  Ping  clock i64 │ date ahead, ticks i64 │ faster, ppm i64 │ its error, ppm i64; -1: not measured │ pause, ns i64 │ its age, ns i64
+///        and, from the connection, text: the backup that the observer has kept (H3)
 /// </code>
 /// </summary>
 internal sealed class SourceClock(AgreedDate date, Func<long> now, ILogger log)
@@ -22,9 +23,8 @@ internal sealed class SourceClock(AgreedDate date, Func<long> now, ILogger log)
     public long Now => now();
 
     /// <exception cref="WireException">Not a ping of an observer.</exception>
-    public static (long Echo, ObserverClock Clock) DecodePing(ReadOnlySpan<byte> body, string name, long now)
+    public static (long Echo, ObserverClock Clock) DecodePing(ref WireReader reader, string name, long now)
     {
-        WireReader reader = new(body);
         (long echo, long ahead) = (reader.Int64(), reader.Int64());
         (long faster, long error) = (reader.Int64(), reader.Int64());
         (long pause, long age) = (reader.Int64(), reader.Int64());

@@ -63,7 +63,7 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
     }
 
     /// <summary>The sending thread. It ends with the connection.</summary>
-    public void SendAll(SourceClock clock)
+    public void SendAll(SourceClock clock, Func<string?> keptCopy)
     {
         try
         {
@@ -73,7 +73,9 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
                 if (left <= 0)
                 {
                     pingAt = clock.Now + PingInterval;
-                    clock.EncodePing(connection.Begin());
+                    WireWriter ping = connection.Begin();
+                    clock.EncodePing(ping);
+                    ping.Text(keptCopy() ?? "");
                     connection.Send(FrameKind.Ping);
                 }
                 else if (Waiting.TryTake(out object? next, (int)(left / 1_000_000) + 1))

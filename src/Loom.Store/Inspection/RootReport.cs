@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Store.Diagnostics;
 
 namespace Loom.Store.Inspection;
@@ -54,6 +55,9 @@ internal sealed record RootReport
 
     /// <summary>Of the observers that it feeds.</summary>
     public IReadOnlyList<ObserverClockReport> ObserverClocks { get; set; } = [];
+
+    /// <summary>Those of them that had writes which the cluster has lost.</summary>
+    public IReadOnlyList<NewerObserver> NewerObservers { get; set; } = [];
 
     /// <summary>Of the peer port.</summary>
     public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];

@@ -113,13 +113,14 @@ internal sealed class Disasters(Site site, int seed)
         holders = [.. holders.Except(victims)];
 
         // With all disks lost, the observer has the newest copy.
-        long kept = count == 3 ? await ObserverRevisionAsync() : await RevisionOfAllAsync(holders);
+        long observed = await ObserverRevisionAsync();
+        long kept = count == 3 ? observed : await RevisionOfAllAsync(holders);
         Array.ForEach(victims, victim => victim.Kill());
         Array.ForEach(victims, victim => Directory.Delete(victim.DataDirectory, recursive: true));
         site.Note($"DISASTER: the disks of {Names(victims)} are lost");
         if (count > 1)
         {
-            site.Fleet.Excuse(kept);
+            site.Fleet.Excuse(kept, observed);
         }
     }
 
@@ -137,6 +138,7 @@ internal sealed class Disasters(Site site, int seed)
         Array.ForEach(victims, victim => Copy(victim.DataDirectory, victim.DataDirectory + ".snapshot"));
         await RestartAsync(victims);
         await site.Fleet.UntilWritesAsync(random.Next(20, 100));
+        long observed = await ObserverRevisionAsync();
         await StopAsync(victims);
         foreach (MemberProcess victim in victims)
         {
@@ -147,7 +149,7 @@ internal sealed class Disasters(Site site, int seed)
         site.Note($"DISASTER: {Names(victims)} went back to snapshots of their disks");
         if (count == 3)
         {
-            site.Fleet.Excuse(held);
+            site.Fleet.Excuse(held, observed);
             return;
         }
 

@@ -33,7 +33,13 @@ public sealed class DrillTests
             await disasters.PrepareAsync();
             await disasters.StrikeAsync();
             await new Operator(site).WorkAsync();
-            await site.Fleet.AuditAsync(site.Cluster);
+            await site.Fleet.AuditWritesAsync(site.Cluster, withObserver: false);
+
+            // No member can know of an observer before it has dialed. A write through it shows that it has.
+            await site.Fleet.UntilWritesAsync();
+            await new Operator(site).WorkAsync();
+            await site.Fleet.AuditWritesAsync(site.Cluster, withObserver: true);
+            await site.Fleet.AuditWatchesAsync();
         }
         catch (Exception e) when (e is not IgnoreException)
         {

@@ -24,7 +24,7 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
         [],
     ];
     private readonly int[] lastWritten = [0, 0];
-    private readonly List<(int BegunBy, long Kept)> losses = [];
+    private readonly List<(int BegunBy, long OnMembers, long OnObserver)> losses = [];
     private readonly CancellationTokenSource stopWriting = new();
     private readonly CancellationTokenSource stop = new();
     private Task writers = Task.CompletedTask;
@@ -61,8 +61,21 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
         return Wait.UntilAsync(() => lastWritten.All(number => number >= goal), "both clients write");
     }
 
-    /// <summary>Of the writes so far, only those up to this revision still have a copy.</summary>
-    public void Excuse(long kept) => losses.Add((Volatile.Read(ref begun), kept));
+    /// <summary>Of the writes so far, only those up to these revisions still have a copy.</summary>
+    public void Excuse(long onMembers, long onObserver) =>
+        losses.Add((Volatile.Read(ref begun), onMembers, onObserver));
+
+    /// <summary>As an application would: the keys that only the copy at this address has go back into the cluster.</summary>
+    public async Task WriteBackAsync(string copy)
+    {
+        await using LoomClient source = Connect(copy);
+        await using LoomClient target = Connect(members);
+        Dictionary<string, KeyValue> stored = await ReadAsync(target);
+        await Parallel.ForEachAsync(
+            (await ReadAsync(source)).Where(one => !stored.ContainsKey(one.Key)),
+            async (one, token) => await target.PutAsync(one.Value.Key, one.Value.Value, 0, token)
+        );
+    }
 
     /// <summary>The value of this key has no copy on any member.</summary>
     public void ExcuseKey(int number) => excusedKeys[KeyOf(number)] = true;
@@ -70,12 +83,14 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
     public bool IsExcused(string key) => excusedKeys.ContainsKey(key);
 
     /// <summary>The doctor has just said that all is well.</summary>
-    public async Task AuditAsync(ProcessCluster cluster)
+    /// <param name="cluster">Each member is asked.</param>
+    /// <param name="withObserver">The observer has found the members, so the doctor knew of its copy.</param>
+    public async Task AuditWritesAsync(ProcessCluster cluster, bool withObserver)
     {
         foreach (MemberProcess member in cluster.Members)
         {
             await using LoomClient direct = Connect(member.ClientUrl);
-            int[] owed = [.. acknowledged.Where(IsOwed).Select(one => one.Key)];
+            int[] owed = [.. acknowledged.Where(one => IsOwed(one, withObserver)).Select(one => one.Key)];
             await direct.PutAsync("audit", member.Name);
             Dictionary<string, KeyValue> stored = await ReadAsync(direct);
             Assert.That(
@@ -86,7 +101,10 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
                 $"acknowledged writes that {member.Name} lacks"
             );
         }
+    }
 
+    public async Task AuditWatchesAsync()
+    {
         await UntilWritesAsync();
         await stopWriting.CancelAsync();
         await writers;
@@ -157,8 +175,11 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
         }
     }
 
-    private bool IsOwed(KeyValuePair<int, long> write) =>
-        !IsExcused(KeyOf(write.Key)) && losses.All(loss => write.Key > loss.BegunBy || write.Value <= loss.Kept);
+    private bool IsOwed(KeyValuePair<int, long> write, bool withObserver) =>
+        !IsExcused(KeyOf(write.Key))
+        && losses.All(loss =>
+            write.Key > loss.BegunBy || write.Value <= Math.Max(loss.OnMembers, withObserver ? loss.OnObserver : 0)
+        );
 
     private async Task WriteAsync(int client)
     {

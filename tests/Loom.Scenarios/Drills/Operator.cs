@@ -57,6 +57,12 @@ internal sealed partial class Operator(Site site)
     [GeneratedRegex(@"for (\w+), copy (\S+) to its machine, and run there: loom (backup restore .*)")]
     private static partial Regex RestoreOfMember();
 
+    [GeneratedRegex(@"(?<=in its file )\S+(?=\.$)")]
+    private static partial Regex KeptFile();
+
+    [GeneratedRegex(@"(?<=loom )backup restore FILE [^.]*")]
+    private static partial Regex RestoreOfCopy();
+
     private static bool Names(Finding finding, string advice) =>
         $"{finding.Seen} {finding.Fix}".Contains(advice, StringComparison.Ordinal);
 
@@ -109,6 +115,10 @@ internal sealed partial class Operator(Site site)
                 Endpoints
             ),
             { Code: "clock-offset" } when Names(finding, "Synchronize the clocks of all machines") => SetDateAsync(),
+            { Code: "observer-newer" } when KeptFile().Match(finding.Seen) is { Success: true } file => ReadKeptAsync(
+                finding,
+                file.Value
+            ),
             _ when finding.Seen.Contains("--restore-from", StringComparison.Ordinal) => RestoreAsync(finding),
             _ when finding.Seen.Contains("loom recover", StringComparison.Ordinal)
                     && cluster.Members.All(member => member.IsRunning) => RecoverAsync(),
@@ -125,6 +135,32 @@ internal sealed partial class Operator(Site site)
             Assert.That(site.Fleet.IsExcused(key), $"The doctor calls {key} lost, and a member has a copy.");
             _ = await site.RunAsync("del", key, "--endpoints", Endpoints);
         }
+    }
+
+    private async Task ReadKeptAsync(Finding finding, string file)
+    {
+        string copy = Path.Combine(cluster.Root, Path.GetFileNameWithoutExtension(file));
+        _ = await RequireAsync([
+            .. RestoreOfCopy()
+                .Match(finding.Fix)
+                .Value.Split(' ')
+                .Select(word =>
+                    word switch
+                    {
+                        "FILE" => file,
+                        "COPY" => copy,
+                        _ => word,
+                    }
+                ),
+        ]);
+        string url = $"http://127.0.0.1:{FreePorts.Take()}";
+        using WatchedProcess node = NodeProgram.Serve(
+            cluster.Root,
+            ["--exit-with-stdin", "--data-dir", copy, "--listen-client-urls", url]
+        );
+        await node.WaitUntilReadyAsync();
+        await site.Fleet.WriteBackAsync(url);
+        File.Delete(file);
     }
 
     private async Task SetDateAsync()

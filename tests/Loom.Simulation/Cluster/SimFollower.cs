@@ -40,6 +40,12 @@ internal sealed class SimFollower(LoomStateMachine machine, WatchChecker checker
     public void Finish()
     {
         Read(int.MaxValue);
+        if (watcher is null)
+        {
+            // The watch had met a value without a copy, and has only now told of that. The next one must get through.
+            Read(int.MaxValue);
+        }
+
         if (!machine.Current.IsCondemned && !machine.Current.IsAwaited)
         {
             checker.Rests(member, number, machine.Revision);
