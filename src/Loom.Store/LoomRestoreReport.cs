@@ -51,6 +51,11 @@ public sealed record LoomRestoreReport
             yield return "the backup holds no key, so the new cluster is empty";
         }
 
+        if (Backup.LostValues > 0)
+        {
+            yield return $"{Backup.LostValues} keys have no value, because no member had a good copy. Run loom doctor, which names them. An older backup may have them";
+        }
+
         if (Backup.Configuration.Goal == PlacementGoal.TwoDatacenters && Members.Goal == PlacementGoal.Majority)
         {
             yield return "the placement goal is majority now. Once voters are in two datacenters, run: loom config set placement-goal two-datacenters";

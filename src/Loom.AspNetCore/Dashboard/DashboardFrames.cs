@@ -73,7 +73,7 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["leader"] = seen.HasLeader ? raft.Leader.ToString() : null,
             ["term"] = raft.Term,
             ["noQuorum"] = raft.NoQuorum,
-            ["placement"] = raft.IsObserver ? "" : status.Placement,
+            ["placement"] = raft.IsObserver || seen.IsStateAtRisk ? "" : status.Placement,
             ["problem"] = raft.Failure ?? (raft.ClusterId == 0 || raft.IsObserver ? raft.Problem : null),
             ["revision"] = status.Revision.Number,
             ["compacted"] = status.CompactRevision.Number,
@@ -113,6 +113,7 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             HasLeader = raft is { Leader.IsNone: false, NoQuorum: false, Failure: null },
             MissingVoters = raft.MissingVoters,
             Cuts = raft.CutLinks,
+            WithoutState = [.. responses.Where(one => one.Value.Report is { LacksState: true }).Select(one => one.Key)],
             Alarms = [.. status.Alarms.Select(alarm => alarm.Kind.ToString().ToUpperInvariant())],
             Warned =
             [

@@ -40,7 +40,7 @@ internal static class Checks
         "observer-stranded",
         "An observer has data, and no member feeds it",
         "Its members are down, or a cluster has their addresses that was not restored from the observer's. The observer serves old data in local reads. It may hold the newest copy, which a restart deletes.",
-        "Start the members. If all are lost, save the observer's data: loom backup save FILE --endpoints OBSERVER. Restore that file: docs/operate/restore.md. The observer then follows by itself. Restart it only to give its data up."
+        "Start the members. If all are lost, save the observer's data: loom backup save FILE --endpoints OBSERVER. Add --backup-key-file if the members have it. Restore that file: docs/operate/restore.md. The observer then follows by itself. Restart it only to give its data up."
     );
 
     public static readonly Check ObserverNewer = Add(
@@ -75,7 +75,7 @@ internal static class Checks
         "member-down",
         "A member is down",
         "No examined member gets a response from it. It has stopped, is frozen or is cut off. It is critical when no further voter may be lost.",
-        "Start the member, or check its machine and the firewall of its peer port. If it is lost for good, and there is a leader, run: loom member remove NAME."
+        "Start the member, or check its machine and the firewall of its peer port. With TLS, check its date too. If it is lost for good, and there is a leader, run: loom member remove NAME."
     );
 
     public static readonly Check NotExamined = Add(
@@ -200,8 +200,8 @@ internal static class Checks
     public static readonly Check ValueLost = Add(
         "value-lost",
         "A value is lost",
-        "The value is damaged on every member, so reads of its key fail. Other keys are not affected. An older backup may have the value.",
-        "Write the key again: loom put KEY VALUE. Or delete it: loom del KEY."
+        "The value is damaged on every member, so reads of its key fail. Other keys are not affected. An observer or an older backup may have the value.",
+        "Look for the value first: loom get KEY --endpoints OBSERVER. Or read an older backup, as docs/operate/damaged-records.md says. Write the key again: loom put KEY VALUE. Without a value, delete it: loom del KEY."
     );
 
     public static readonly Check HistoryLost = Add(

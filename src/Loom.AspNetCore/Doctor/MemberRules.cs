@@ -18,6 +18,9 @@ internal static class MemberRules
     /// <summary>An observer may have asked several members. The one that feeds it knows its file.</summary>
     private static IEnumerable<Finding> Newer(ClusterView cluster) =>
         from observer in cluster.Examined.SelectMany(one => one.Root.NewerObservers)
+        where
+            observer.File.Length > 0
+            || !cluster.Examined.Any(one => one.Root.ObserverClocks.Any(fed => fed.Name == observer.Name))
         group observer.File by observer.Name into files
         from file in files.Where(one => one.Length > 0).Distinct().DefaultIfEmpty()
         select Checks.ObserverNewer.Warning(

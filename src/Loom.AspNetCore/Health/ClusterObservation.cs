@@ -47,6 +47,20 @@ internal sealed record ClusterObservation
 
     public IReadOnlyCollection<CutLink> Cuts { get; init; } = [];
 
+    /// <summary>Members that wait for the state of another one. They may vote, and cannot serve.</summary>
+    public IReadOnlyCollection<MemberId> WithoutState { get; init; } = [];
+
+    /// <summary>The members that are heard, and do not wait for a state.</summary>
+    public Member[] WithState =>
+        [
+            .. Configuration.Members.Where(member =>
+                Conditions[member.Id] != MemberCondition.Unheard && !WithoutState.Contains(member.Id)
+            ),
+        ];
+
+    /// <summary>The votes promise more than the states hold: these lie in one datacenter at most.</summary>
+    public bool IsStateAtRisk => WithoutState.Count > 0 && WithState.DistinctBy(one => one.Datacenter).Count() < 2;
+
     /// <summary>The kinds of the active alarms.</summary>
     public IReadOnlyCollection<string> Alarms { get; init; } = [];
 

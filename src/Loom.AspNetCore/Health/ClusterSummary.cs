@@ -39,9 +39,19 @@ internal sealed record ClusterSummary(
             return new ClusterSummary(ClusterCondition.NoQuorum, WithoutQuorum(seen));
         }
 
+        if (seen.IsStateAtRisk)
+        {
+            return seen.WithState is { Length: > 0 } holders
+                ? new(
+                    ClusterCondition.Degraded,
+                    $"Only {Describe(holders, "has the data", "have the data")} The others wait for a copy."
+                )
+                : new(ClusterCondition.NoQuorum, "No member that responds has the data. Run loom doctor.");
+        }
+
         string? outage = Outages(seen).FirstOrDefault();
         MemberId[] lost = [.. seen.MissingVoters.Union(In(seen, MemberCondition.Unheard).Select(member => member.Id))];
-        int voters = FurtherLosses.OfVoters(seen.Configuration, lost, seen.Cuts);
+        int voters = Math.Min(FurtherLosses.OfVoters(seen.Configuration, lost, seen.Cuts), seen.WithState.Length - 1);
         return new ClusterSummary(
             outage is null ? ClusterCondition.Ok : ClusterCondition.Degraded,
             outage ?? seen.Placement,

@@ -24,6 +24,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private volatile LoomException? failure;
     private volatile TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ClientHistory history = new();
+    private volatile bool isReplaced;
     private ByteString ancestry = ByteString.Empty;
     private CancellationTokenSource? step;
     private Task? running;
@@ -31,7 +32,8 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private TimeSpan homePause;
 
     /// <summary>Null: there is none that responds. Then <see cref="Start"/>, and wait for <see cref="Changed"/>.</summary>
-    public ServerConnection? Server => current is { Health: >= ServerHealth.Unready } server ? server : null;
+    public ServerConnection? Server =>
+        !isReplaced && current is { Health: >= ServerHealth.Unready } server ? server : null;
 
     /// <summary>Completes at the next change of any property here.</summary>
     public Task Changed => changed.Task;
@@ -95,7 +97,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        while (!IsClosed)
+        while (!IsClosed && !isReplaced)
         {
             // It comes before the look at the health, so that no change is missed.
             CancellationTokenSource news = new();
@@ -134,10 +136,9 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         known.Learn(old?.Members ?? []);
         ancestry = old?.Hello.Ancestry is { IsEmpty: false } told ? told : ancestry;
 
-        // A command means the cluster at which it began.
         using ServerSearch search = new(settings, Cluster, old?.Address, null)
         {
-            Ancestry = settings.IsForCommand ? ByteString.Empty : ancestry,
+            Ancestry = ancestry,
             IsUnbound = !settings.IsForCommand && history is { Number: 0, Position: null },
         };
         ServerConnection? found = await search.RunAsync(known.InOrder(old?.Url), news).ConfigureAwait(false);
@@ -174,6 +175,15 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         string why = next.Hello.Continues
             ? $"The cluster {Cluster:x} was restored or recovered, and {cluster:x} takes its place"
             : $"The cluster {Cluster:x} has never served this client, and {cluster:x} takes its place";
+        if (settings.IsForCommand)
+        {
+            // A command means the cluster at which it began. So its locks and watches end, and it calls no other cluster.
+            next.Dispose();
+            (failure, isReplaced) = (new LoomException(LoomErrorCode.Stopped, why + "."), true);
+            Leave(history, Cluster, null, why);
+            return;
+        }
+
         while (history.Cluster != cluster)
         {
             Leave(history, cluster, null, why);

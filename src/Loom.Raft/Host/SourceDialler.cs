@@ -4,6 +4,7 @@ using Loom.Platform.Tls;
 using Loom.Raft.Consensus;
 using Loom.Raft.Model;
 using Loom.Raft.Observers;
+using Loom.Raft.Options;
 using Loom.Raft.Rpc;
 using Loom.Raft.Transport;
 
@@ -195,7 +196,9 @@ internal sealed class SourceDialler(
             TokenHash = InitialConfiguration.TokenHash(options.ClusterToken),
             ClusterId = ClusterId,
             From = self,
-            Name = options.Name,
+
+            // Observers need no name, and the doctor must still say which one it means.
+            Name = options.Name == RaftOptionTable.Name.Default ? Environment.MachineName : options.Name,
             Datacenter = options.Datacenter ?? "",
         };
 

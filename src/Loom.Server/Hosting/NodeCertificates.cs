@@ -79,10 +79,16 @@ internal static class NodeCertificates
         try
         {
             TlsFiles files = new(options, static () => Environment.TickCount64 * 1_000_000, log);
-            if (files.Current.Leaf.NotAfter < DateTime.Now)
+            (DateTime from, DateTime until) = (
+                files.Current.Leaf.NotBefore.ToUniversalTime(),
+                files.Current.Leaf.NotAfter.ToUniversalTime()
+            );
+            DateTime now = DateTime.UtcNow;
+            if (now < from || now > until)
             {
                 say(
-                    $"warning: the certificate in {options.CertificateFile} expired at {files.Current.Leaf.NotAfter.ToUniversalTime():u}: clients and members that check it refuse this member. Replace the file"
+                    $"warning: the certificate in {options.CertificateFile} {(now < from ? $"is not valid before {from:u}" : $"expired at {until:u}")}. "
+                        + $"This machine's date is {now:u}. If that is wrong, set the clock. Otherwise replace the file: clients and members that check it refuse this member"
                 );
             }
 

@@ -267,9 +267,10 @@ internal sealed class NodeHost
                     await barrier.WaitAsync(TimeSpan.FromSeconds(1), stop);
                     break;
                 }
-                catch (Exception exception)
-                    when (exception is LoomException or TimeoutException && !stop.IsCancellationRequested)
+                catch (Exception exception) when (exception is LoomException or TimeoutException)
                 {
+                    // A stop may have come just after the time was over, or have failed the barrier.
+                    stop.ThrowIfCancellationRequested();
                     barrier = exception is TimeoutException ? barrier : null;
                     if (store.Status.Raft.Failure is not null)
                     {

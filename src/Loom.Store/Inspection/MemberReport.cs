@@ -38,6 +38,10 @@ internal sealed record MemberReport
     [JsonIgnore]
     public bool HasLeader => LeaderId != 0 && !NoQuorum;
 
+    /// <summary>Its cluster has committed entries, and it has the state of none of them.</summary>
+    [JsonIgnore]
+    public bool LacksState => AppliedIndex == 0 && CommitIndex > 0;
+
     public long LastIndex { get; set; }
 
     public long CommitIndex { get; set; }

@@ -44,6 +44,7 @@ internal sealed class LiveSettings(IRaftNode node, LoomOptions own, ILogger log)
         [
             .. SharedSetting
                 .Differing(cluster, own)
+                .Intersect(SharedSetting.Chosen(own))
                 .Where(one => one != SharedSetting.Goal || cluster.Goal == PlacementGoal.Majority)
                 .Select(one => $"{one.Name} is '{cluster.Setting(one.Name)}', not '{one.Own(own)}' ({one.Source})"),
         ];

@@ -92,7 +92,7 @@ internal sealed record SharedSetting(
         new(
             ClusterSettings.Level,
             "",
-            "a higher level that all members speak, which loom status names after an upgrade; it never falls",
+            $"a higher level that all members speak, which loom status names after an upgrade; this version speaks up to {FeatureLevel.Newest}",
             _ => ClusterSettings.Text(FeatureLevel.Newest),
             text => ClusterSettings.SpokenLevel(text) is { } level ? ClusterSettings.Text(level) : null
         );

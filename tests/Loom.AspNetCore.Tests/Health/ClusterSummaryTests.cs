@@ -50,6 +50,18 @@ internal sealed class ClusterSummaryTests
             Is.EqualTo(new ClusterSummary(ClusterCondition.NoQuorum, headline))
         );
 
+    [TestCase(1, ClusterCondition.NoQuorum, "No member that responds has the data. Run loom doctor.")]
+    [TestCase(2, ClusterCondition.Degraded, "Only a1 has the data. The others wait for a copy.")]
+    [TestCase(3, ClusterCondition.Degraded, "Only a1 and a2 have the data. The others wait for a copy.")]
+    public void Votes_without_a_state_promise_nothing(int first, ClusterCondition condition, string headline)
+    {
+        MemberId[] waiting = [.. Enumerable.Range(first, 7 - first).Select(id => new MemberId((ulong)id))];
+        Assert.That(
+            ClusterSummary.Of(Seen("", MemberCondition.Up) with { WithoutState = waiting }),
+            Is.EqualTo(new ClusterSummary(condition, headline))
+        );
+    }
+
     private static ClusterObservation Seen(string ill, MemberCondition how, string voters = "a1 b1 c1")
     {
         MemberRole RoleOf(string name) => voters.Split(' ').Contains(name) ? MemberRole.Voter : MemberRole.Standby;

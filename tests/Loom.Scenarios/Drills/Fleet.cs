@@ -80,6 +80,9 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
     /// <summary>The value of this key has no copy on any member.</summary>
     public void ExcuseKey(int number) => excusedKeys[KeyOf(number)] = true;
 
+    /// <summary>The observer had its value.</summary>
+    public void OweKey(string key) => excusedKeys[key] = false;
+
     public bool IsExcused(string key) => excusedKeys.ContainsKey(key);
 
     /// <summary>The doctor has just said that all is well.</summary>
@@ -176,7 +179,7 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
     }
 
     private bool IsOwed(KeyValuePair<int, long> write, bool withObserver) =>
-        !IsExcused(KeyOf(write.Key))
+        !excusedKeys.GetValueOrDefault(KeyOf(write.Key))
         && losses.All(loss =>
             write.Key > loss.BegunBy || write.Value <= Math.Max(loss.OnMembers, withObserver ? loss.OnObserver : 0)
         );

@@ -112,6 +112,40 @@ public sealed class FollowingTests
         Assert.That(site.Cluster["south"].IsRunning);
     }
 
+    /// <summary>Two of the endpoints stay dead, as after a recovery. The leases would outlast the test.</summary>
+    [Test]
+    public async Task The_lock_and_the_watch_of_a_command_end_with_the_restore()
+    {
+        await using Site site = await OneAsync();
+        string endpoints = $"{site.Cluster.Members[0].Endpoint},127.0.0.1:1,127.0.0.1:2";
+        WatchedProcess Begin(params string[] words)
+        {
+            WatchedProcess command = new();
+            command.Start(
+                NodeProgram.StartInfo(NodeProgram.Command(NodeProgram.Today, ["--endpoints", endpoints, .. words]))
+            );
+            return command;
+        }
+
+        await PutAsync(await site.ConnectAsync(), "k/kept");
+        string backup = site.Save();
+        using WatchedProcess holder = Begin("lock", "L", "--ttl", "1h", "--", "sh", "-c", "echo holds; sleep 3600");
+        await holder.WaitUntilSaysAsync("holds");
+        using WatchedProcess watch = Begin("watch", "L", "--prefix", "--rev", "1");
+        await watch.WaitUntilSaysAsync("L/");
+        using WatchedProcess waiter = Begin("lock", "L", "--ttl", "1h", "--", "echo", "second");
+        await Wait.UntilAsync(() => watch.Lines.Count(line => line.Contains("L/", StringComparison.Ordinal)) > 1);
+
+        site.Restore(backup);
+        await site.Cluster.ServeAsync();
+
+        foreach (WatchedProcess command in new[] { holder, watch, waiter })
+        {
+            Assert.That(await command.WaitForExitAsync(), Is.Not.Zero, command.Tail());
+            Assert.That(command.Tail(), Does.Contain("was restored or recovered"));
+        }
+    }
+
     /// <summary>One member alone repeats its terms for certain: each start adds one.</summary>
     [TestCase(1)]
     [TestCase(3)]
@@ -177,6 +211,10 @@ public sealed class FollowingTests
         LoomBackupReport kept = LoomBackup.Verify(Directory.GetFiles(site.Observers, "*.backup").Single());
         Assert.That(kept.Keys, Is.EqualTo(22), "the observer's copy has the lost keys");
         Assert.That(((LoomStore)fleet[0]).Status.Warnings, Has.One.Contains(kept.Path));
+        _ = await Wait.UntilAsync(
+            () => Task.FromResult(Try("doctor", "-o", "json", "--endpoints", site.Cluster.Members[0].Endpoint)),
+            said => said.Contains($"The observer {Environment.MachineName} has kept writes", StringComparison.Ordinal)
+        );
     }
 
     [Test]

@@ -269,16 +269,11 @@ public sealed class LiveImportTests
         await etcd.Channel.PutAsync("lock", lease: 9);
         Array.ForEach(["user add root:r", "user grant-role root root", "auth enable"], line => etcd.Ctl(line));
         Dictionary<string, string> home = new() { ["XDG_CONFIG_HOME"] = cluster.Root };
-        CommandRun run = await CommandRun.OfAsync(
-            home,
-            "context",
-            "add",
-            "old",
-            "--endpoints",
-            etcd.Endpoint,
-            "--user",
-            "root:r"
-        );
+        string[] context = ["context", "add", "old", "--endpoints", etcd.Endpoint];
+        _ = await CommandRun.OfAsync(home, [.. context, "--user", "root"]);
+        CommandRun run = await CommandRun.OfAsync(home, ImportCalls.Arguments(cluster, "--from", "old"));
+        Assert.That(run.Error, Does.Contain("again with: --force --user root:PASSWORD"));
+        run = await CommandRun.OfAsync(home, [.. context, "--force", "--user", "root:r"]);
         Assert.That(run.Code, Is.Zero, run.Error);
 
         Assert.That((await cluster.ImportAsync("--from", etcd.Endpoint)).Error, Does.Contain("--user is for Loom"));

@@ -147,6 +147,29 @@ internal sealed partial class RecoverCommandTests
         Assert.That(refused.Error, Does.Contain("a quorum of the cluster is left").And.Contain("hint: start them"));
     }
 
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task The_advice_for_directories_without_a_state_names_only_what_was_not_tried()
+    {
+        using ProcessCluster cluster = await StoppedAsync();
+        string[] all = [.. cluster.Members.Select(member => member.DataDirectory)];
+        foreach (
+            string file in all.SelectMany(one => Directory.GetFiles(one, "*", SearchOption.AllDirectories))
+                .Where(file => Path.GetFileName(file) != "cluster")
+        )
+        {
+            await File.WriteAllBytesAsync(file, new byte[new FileInfo(file).Length]);
+        }
+
+        Assert.That((await CommandRun.OfAsync("recover", all[0])).Error, Does.Contain("copy the directories"));
+        Assert.That(
+            (await CommandRun.OfAsync(["recover", .. all])).Error,
+            Does.Contain("--endpoints OBSERVER")
+                .And.Not.Contain("copy the directories")
+                .And.Not.Contain("--accept-risk")
+        );
+    }
+
     /// <summary>East1 and west1 acknowledge a write, and are lost. South1 and a backup of east1's disk lack it.</summary>
     [Test]
     [Category(Tier.Slow)]

@@ -79,9 +79,7 @@ public sealed class ChangeSettingTests
         await Wait.UntilAsync(() => warnings.Text.Contains("overrule", StringComparison.Ordinal));
         Assert.That(
             warnings.Text.Split('\n').Where(line => line.Contains("overrule", StringComparison.Ordinal)),
-            Has.Exactly(1)
-                .Items.And.All.Contains("quota is '2GiB', not '1MiB'")
-                .And.All.Contains("history is 'all', not '1h'")
+            Has.Exactly(1).Items.And.All.Contains("quota is '2GiB', not '1MiB'").And.None.Contains("history")
         );
     }
 

@@ -53,7 +53,10 @@ internal static class BackupCommands
         {
             Description = "a backup, a folder for its newest backup, either of them as s3://…, or - for standard input",
         };
-        Command command = new("test", "Restore a backup in memory as a test; exit code 1 if it fails, or holds no key")
+        Command command = new(
+            "test",
+            "Restore a backup in memory as a test; exit code 1 if it fails or holds no key, 8 if it lacks values"
+        )
         {
             path,
         };
@@ -69,7 +72,7 @@ internal static class BackupCommands
             );
             BackupText.Write(session.Data, report with { Path = name });
             session.Note("note: the test restore has passed, and nothing was written");
-            return ExitCode.Ok;
+            return BackupText.WarnOfLostValues(report, session);
         });
     }
 

@@ -1,4 +1,5 @@
 using Loom.Server.Cli.Shell;
+using Loom.Server.Errors;
 using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
@@ -18,14 +19,6 @@ internal static class BackupText
         data.Fact("backup", report.Path);
         data.Fact("revision", $"{report.Revision}, {Compaction(report.CompactRevision.Number)}");
         data.Fact("keys", $"{report.Keys}, {report.Records} records");
-        if (report.LostValues > 0)
-        {
-            data.Fact(
-                "lost",
-                $"{report.LostValues} of these keys have no value: no member had a good copy. Keep an older backup."
-            );
-        }
-
         data.Fact("bytes", $"{report.Bytes}");
         data.Fact("hash", report.Hash);
         if (report.KeyId is not null)
@@ -34,6 +27,20 @@ internal static class BackupText
         }
 
         data.Fact("source", $"{member} of cluster {report.ClusterId:x}, entry {report.Index} of term {report.Term}");
+    }
+
+    /// <summary>Gives the exit code. A script that reads only one field of the output must still hear of it.</summary>
+    public static int WarnOfLostValues(LoomBackupReport report, CommandSession session)
+    {
+        if (report.LostValues == 0)
+        {
+            return ExitCode.Ok;
+        }
+
+        session.Note(
+            $"warning: {report.LostValues} keys of this backup have no value, because no member had a good copy. Keep an older backup"
+        );
+        return ExitCode.Warning;
     }
 
     public static string Compaction(long revision) => revision < 0 ? "not compacted" : $"compacted {revision}";

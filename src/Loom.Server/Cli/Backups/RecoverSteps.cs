@@ -23,9 +23,15 @@ internal sealed record RecoverSteps(
     private const string Join =
         "copy the directories of the other members to this machine, and name them too: loom recover joins what they have";
 
+    private const string Observer =
+        "save the data of a running observer, and restore that: loom backup save FILE --endpoints OBSERVER";
+
+    private bool MayJoinMore => Reports.Any() || Survivors.Count == 1 || Plan.NotExamined.Count > 0;
+
     /// <summary>Only what has not been tried.</summary>
     private string Accept =>
-        !string.IsNullOrWhiteSpace(AcceptedRisk) || !Survivors.Any(one => one.HasState) ? Join
+        !string.IsNullOrWhiteSpace(AcceptedRisk) || !Survivors.Any(one => one.HasState)
+            ? (MayJoinMore ? Join : Observer)
         : Reports.Any() || Survivors.Count == 1
             ? $"{Join}. Without them, accept a damaged directory with --accept-risk REASON"
         : "accept a damaged directory with --accept-risk REASON";

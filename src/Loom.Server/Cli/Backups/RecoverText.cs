@@ -123,7 +123,7 @@ internal static class RecoverText
             data.Fact("may be lost", $"acknowledged writes after revision {plan.CommittedRevision}: {Witnesses(plan)}");
             data.Fact(
                 "observers",
-                "one that still runs may have these writes. Compare its revision: loom status --endpoints OBSERVER"
+                "one that still runs may have these writes. This saves them, and prints its revision: loom backup save FILE --endpoints OBSERVER"
             );
         }
         else

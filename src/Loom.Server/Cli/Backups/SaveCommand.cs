@@ -49,7 +49,7 @@ internal static class SaveCommand
     {
         if (report.Keys > 0)
         {
-            return ExitCode.Ok;
+            return BackupText.WarnOfLostValues(report, session);
         }
 
         session.Note(

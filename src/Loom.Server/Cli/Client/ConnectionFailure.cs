@@ -36,6 +36,11 @@ internal static class ConnectionFailure
             );
         }
 
+        if (none.Code == LoomErrorCode.Stopped)
+        {
+            return CommandException.Failure(none.Text.TrimEnd('.'), "read the keys again, and start the command again");
+        }
+
         CommandException first =
             none.InnerException is TimeoutException
                 ? new CommandException(
@@ -51,9 +56,10 @@ internal static class ConnectionFailure
                         $"{endpoints[0]} cannot be reached",
                         "start a node with: loom serve, or name another with --endpoints host:port (or LOOM_ENDPOINTS)"
                     );
+        string reason = OfTls(none, endpoints[0]) is { } tls ? $". {tls.Message}" : "";
         return endpoints.Count == 1
             ? first
-            : CommandException.Unreachable($"none of {string.Join(", ", endpoints)} can be reached", first.Fix);
+            : CommandException.Unreachable($"none of {string.Join(", ", endpoints)} can be reached{reason}", first.Fix);
     }
 
     /// <summary>The exception and all that led to it, the outermost first.</summary>
@@ -115,7 +121,7 @@ internal static class ConnectionFailure
                 case AuthenticationException:
                     return CommandException.Unreachable(
                         $"{endpoint}: {inner.Message}",
-                        "name the CA that signed it with --cacert FILE; for a try: --insecure-skip-tls-verify"
+                        "name the CA that signed the certificate with --cacert FILE; for a try: --insecure-skip-tls-verify"
                     );
                 case HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
                     when inner.InnerException is IOException broken:

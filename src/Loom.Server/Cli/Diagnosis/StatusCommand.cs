@@ -22,7 +22,7 @@ internal static class StatusCommand
         return common.SetAction(command, async (_, session) =>
         {
             StatusSurvey survey = await StatusSurvey.TakeAsync(session);
-            ClusterSummary summary = survey.Summarize();
+            ClusterSummary summary = ClusterSummary.Of(survey.Observe());
             Write(session, survey, summary);
             return survey.Responses.Any(own => own.Failure is not null) ? ExitCode.Unhealthy
                 : summary.Condition == ClusterCondition.NoQuorum ? ExitCode.NoQuorum
@@ -123,7 +123,8 @@ internal static class StatusCommand
         }
 
         session.Data.Line(
-            survey.HasQuorum ? survey.Placement
+            survey.HasQuorum && survey.Observe().IsStateAtRisk ? "Stop no member until the others have the data."
+            : survey.HasQuorum ? survey.Placement
             : newest is { ClusterId: 0, Problem.Length: > 0 } ? $"{newest.Name}: {newest.Problem}."
             : newest.ClusterId == 0 ? "It forms once every voter of the list is started, and the others reach it."
             : "No member that responded has a quorum, so their writes and linearizable reads wait. Look on the machines of the others. Start those that have stopped, or repair their connections."

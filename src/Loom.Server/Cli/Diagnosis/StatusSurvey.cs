@@ -70,22 +70,21 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
         return survey;
     }
 
-    public ClusterSummary Summarize() =>
-        ClusterSummary.Of(
-            new ClusterObservation
-            {
-                Viewer = Newest.Name,
-                Configuration = LossSentence.Configuration(Newest.Members, Newest.PlacementGoal),
-                Conditions = Rows.ToDictionary(row => new MemberId(row.Member.Id), ConditionOf),
-                IsFormed = Newest.ClusterId != 0,
-                HasLeader = HasQuorum,
-                MissingVoters = [.. Missing.Select(member => new MemberId(member.Id))],
-                Cuts = Cuts,
-                Alarms = [.. Newest.Alarms.Select(alarm => alarm.Kind)],
-                Warned = [.. Responses.Where(own => own.Warnings.Count > 0).Select(own => new MemberId(own.MemberId))],
-                Placement = HasQuorum ? Placement : "",
-            }
-        );
+    public ClusterObservation Observe() =>
+        new()
+        {
+            Viewer = Newest.Name,
+            Configuration = LossSentence.Configuration(Newest.Members, Newest.PlacementGoal),
+            Conditions = Rows.ToDictionary(row => new MemberId(row.Member.Id), ConditionOf),
+            IsFormed = Newest.ClusterId != 0,
+            HasLeader = HasQuorum,
+            MissingVoters = [.. Missing.Select(member => new MemberId(member.Id))],
+            Cuts = Cuts,
+            WithoutState = [.. Responses.Where(own => own.LacksState).Select(own => new MemberId(own.MemberId))],
+            Alarms = [.. Newest.Alarms.Select(alarm => alarm.Kind)],
+            Warned = [.. Responses.Where(own => own.Warnings.Count > 0).Select(own => new MemberId(own.MemberId))],
+            Placement = HasQuorum ? Placement : "",
+        };
 
     /// <summary>It responded, or another member gets its pings. A member that is embedded may have no client port.</summary>
     public bool IsHeard(StatusRow row) => row.Own is not null || Responses.Any(own => Hears(own, row.Member));
@@ -114,7 +113,7 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
             observer.Members.FirstOrDefault(member => member.Id == observer.SourceId) is { } source
                 ? $"{source.Name} feeds it"
             : observer is { ClusterId: 0, Problem.Length: > 0 } ? observer.Problem.TrimEnd('.')
-            : "no member feeds it"
+            : $"no member feeds it, and it has revision {observer.Revision}"
         );
 
     /// <summary>The newest term's leader: members that were cut off may still name an older one.</summary>

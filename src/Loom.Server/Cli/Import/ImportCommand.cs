@@ -144,6 +144,16 @@ internal static class ImportCommand
         Connection connection = from.Contains(':', StringComparison.Ordinal)
             ? new() { Endpoints = from }
             : new ContextFile(session.Context.Environment).Read().Find(from);
+        if (connection is { User: { } user, Password: null } && !user.Contains(':', StringComparison.Ordinal))
+        {
+            string password = session.Context.AskSecret($"Password of {user} at etcd: ")
+                ?? throw CommandException.Usage(
+                    $"the context {from} has no password for {user}. --password and LOOM_PASSWORD are for Loom",
+                    $"run this on a terminal, or save the context again with: --force --user {user}:PASSWORD"
+                );
+            connection = connection.Over(new() { Password = password });
+        }
+
         await using CommandClient etcd = CommandLineOptions.Connect(
             connection,
             session.Context,
