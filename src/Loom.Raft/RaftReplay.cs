@@ -35,7 +35,10 @@ internal sealed class RaftReplay(
     public long CommittedIndex { get; private init; }
 
     /// <summary>Index of the last entry.</summary>
-    public long LastIndex { get; private init; }
+    public long LastIndex { get; private set; }
+
+    /// <summary>The entry that needs a lost value (S9), once the replay has met it. The replay ends before it.</summary>
+    public long? BlockedIndex { get; private set; }
 
     /// <summary>Its term.</summary>
     public long LastTerm => log?.State.Terms.TermAt(LastIndex) ?? AppliedTerm;
@@ -132,9 +135,17 @@ internal sealed class RaftReplay(
         while (log is not null && AppliedIndex < Math.Min(index, LastIndex))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            _ = applier.ApplyBatch(
-                new ApplyWork(log.Read(AppliedIndex + 1, Math.Min(index, LastIndex), BatchBytes), [])
-            );
+            ApplyWork work = new(log.Read(AppliedIndex + 1, Math.Min(index, LastIndex), BatchBytes), []);
+            while (!applier.TryReserve(work, out _) && applier.LacksData)
+            {
+                if (work.Entries.Count == 1)
+                {
+                    (BlockedIndex, LastIndex) = (AppliedIndex + 1, AppliedIndex);
+                    return;
+                }
+                (work, _) = work.SplitAt((work.Entries.Count + 1) / 2);
+            }
+            _ = applier.ApplyBatch(work);
         }
     }
 

@@ -112,15 +112,18 @@ internal static class StartRestore
         CancellationToken cancellationToken
     )
     {
-        long first =
-            BackupFile.ReadStart(storage.SourceOf(name, cancellationToken), BackupSettings.Keys(options)).Revision
-            + options.RestoreRevisionBump;
+        (ulong cluster, long revision, _) = BackupFile.ReadStart(
+            storage.SourceOf(name, cancellationToken),
+            BackupSettings.Keys(options)
+        );
         List<LoomBackupFile> files =
         [
             .. BackupListing.Beside(storage, name, cancellationToken),
             .. AtOwnPlace(options, cancellationToken),
         ];
-        return EarlierBackups.From(first, files, options) is { } later
+        return
+            EarlierBackups.From((cluster, revision), revision + options.RestoreRevisionBump, files, options)
+                is { } later
             ? $"the cluster {later.ClusterId:x} has later backups than the one of {Option}, up to revision {later.Revision}. "
                 + $"To restore the newest (LoomOptions.RestoreFrom), start each voter with --restore-from {EarlierBackups.Argument(later)} instead. "
                 + $"To go back to the older one (LoomOptions.RestoreRevisionBump), give each member --restore-bump-revision {later.Revision?.Number + LoomBackup.DefaultRevisionBump}"

@@ -200,8 +200,15 @@ internal static class Checks
     public static readonly Check ValueLost = Add(
         "value-lost",
         "A value is lost",
-        "The value is damaged on every member, so reads of its key fail. Other keys are not affected. An observer or an older backup may have the value.",
-        "Look for the value first: loom get KEY --endpoints OBSERVER. Or read an older backup, as docs/operate/damaged-records.md says. Write the key again: loom put KEY VALUE. Without a value, delete it: loom del KEY."
+        "The value is damaged on every member, so reads of its key fail. Other keys are not affected. An observer that has the value repairs it within seconds. An older backup may have it too.",
+        "Look for the value first: loom get KEY --endpoints OBSERVER. Or read an older backup, as docs/operate/damaged-records.md says. Write the key again: loom put KEY VALUE. Without a value, delete it: loom del KEY. If it is the payload of a job, first run: loom jobs cancel QUEUE ID."
+    );
+
+    public static readonly Check WritesBlocked = Add(
+        "writes-blocked",
+        "A committed write needs a lost value",
+        "The write compares or keeps a value whose last copy was lost after the write had been accepted. The member applies neither it nor any later write.",
+        "Leave the observers running: one that has the value gives it within seconds. If the finding stays on all members, stop them, and copy their directories to one machine. Then run: loom recover DIRS --accept-risk REASON --data-dir NEW. That gives up this write and all later ones."
     );
 
     public static readonly Check HistoryLost = Add(

@@ -90,7 +90,10 @@ internal static class MemberRules
 
         if (one.Root.LostValues is { } values)
         {
-            Check check = one.Root.CopiesMayBeLeft ? Checks.CopyUnreachable : Checks.ValueLost;
+            Check check =
+                one.Root.CopiesMayBeLeft ? Checks.CopyUnreachable
+                : one.Root.ApplyLacksValue ? Checks.WritesBlocked
+                : Checks.ValueLost;
             yield return check.Critical($"{one.Name} lacks these values: {values}.", one.Name);
         }
 

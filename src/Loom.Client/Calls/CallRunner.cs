@@ -19,6 +19,7 @@ internal delegate AsyncUnaryCall<TResponse> Rpc<in TRequest, TResponse>(
 internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
 {
     private const int MaxLogins = 3;
+    private const int CorruptionRetries = 6;
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
@@ -152,6 +153,16 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         if (
             !(call.MayRetry || (settings.Endpoints.Length > 1 && AttemptFailure.IsServerGone(error)))
             || !(AttemptFailure.MayPass(error) || (call.IsInDoubt && error.Code == LoomErrorCode.Overloaded))
+        )
+        {
+            throw call.Fail(error);
+        }
+
+        // A server whose whole state is wrong is not ready by now. One that is ready has asked all members for the value.
+        if (
+            error.Code == LoomErrorCode.Corruption
+            && failures >= CorruptionRetries
+            && server.Health == ServerHealth.Ready
         )
         {
             throw call.Fail(error);

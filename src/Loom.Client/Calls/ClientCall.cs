@@ -125,14 +125,14 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
             token
         );
 
-    /// <summary>The code is always one that may pass: to the layers above, Stopped would mean the end of this client.</summary>
+    /// <summary>The code may pass, unless a value is lost. To the layers above, Stopped would mean the end of this client.</summary>
     public LoomException TimedOut()
     {
         LoomErrorCode code = Cause switch
         {
             null => LoomErrorCode.DeadlineExceeded,
-            { Code: LoomErrorCode.Stopped or LoomErrorCode.Failed or LoomErrorCode.Corruption } =>
-                LoomErrorCode.NoQuorum,
+            { Code: LoomErrorCode.Stopped or LoomErrorCode.Failed } => LoomErrorCode.NoQuorum,
+            { Code: LoomErrorCode.Corruption } => LoomErrorCode.Corruption,
             _ => Cause.MayRetryIfIdempotent ? Cause.Code : LoomErrorCode.DeadlineExceeded,
         };
         string outcome =

@@ -145,7 +145,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         {
             throw History.WatchEnd();
         }
-        catch (LoomException) when (AttemptFailure.MayPass(error))
+        catch (LoomException last) when (AttemptFailure.MayPass(error) && last.Code != LoomErrorCode.Corruption)
         {
             // The pause was longer than the time of a call. A watch has no such limit.
         }

@@ -10,18 +10,35 @@ internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, IL
     /// <summary>A passing fault is logged only from this try on, which comes after about 13 seconds.</summary>
     private const int FirstLoggedTry = 8;
 
+    private readonly TaskCompletionSource declared = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Completes when the cluster has first taken the schedule, or has kept its own.</summary>
+    public Task Declared => declared.Task;
+
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
         try
         {
-            if (
-                !await Retries
-                    .RunAsync(() => Jobs.DeclareAsync(schedule, stoppingToken), PauseAfter, stoppingToken)
-                    .ConfigureAwait(false)
-            )
+            while (!stoppingToken.IsCancellationRequested)
             {
-                log.ScheduleNotPutBack(schedule.Name, Jobs.Name);
+                // The next history may be older than this version of the application (H3).
+                using CancellationTokenSource next = CancellationTokenSource.CreateLinkedTokenSource(
+                    stoppingToken,
+                    Jobs.History.Ended
+                );
+                if (
+                    !await Retries
+                        .RunAsync(() => Jobs.DeclareAsync(schedule, stoppingToken), PauseAfter, stoppingToken)
+                        .ConfigureAwait(false)
+                )
+                {
+                    log.ScheduleNotPutBack(schedule.Name, Jobs.Name);
+                }
+
+                NoteBegun();
+                _ = declared.TrySetResult();
+                await Task.Delay(Timeout.Infinite, next.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         catch (ObjectDisposedException)

@@ -116,14 +116,15 @@ internal sealed class Claimer(WorkerParts worker)
         }
 
         bool isUnclear = inDoubt || result is { Succeeded: true, Deduplicated: true };
-        TransactionResult[] own = isUnclear
-            ? await Task.WhenAll(jobs.Select(one => FindOwnAsync(one.Job.Id, mark, lease))).ConfigureAwait(false)
+        TransactionResult?[] own = isUnclear
+            ? await Task.WhenAll(jobs.Select(one => FindOwnAsync(one.Job.Id, one.Record, mark, lease)))
+                .ConfigureAwait(false)
             : [.. result.Results.OfType<TransactionResult>()];
         return
         [
             .. jobs.Zip(own)
-                .Where(one => one.Second.Succeeded)
-                .Select(one => Hold(one.First.Job, one.First.Record, one.Second.Results)),
+                .Where(one => one.Second is { Succeeded: true })
+                .Select(one => Hold(one.First.Job, one.First.Record, one.Second!.Results)),
         ];
 
         JobClaim Hold(OpenJob job, JobRecord record, IReadOnlyList<OperationResult> read)
@@ -155,7 +156,8 @@ internal sealed class Claimer(WorkerParts worker)
             )
         );
 
-    private async Task<TransactionResult> FindOwnAsync(string id, byte[] mark, RenewedLease lease)
+    /// <summary>Null: the job's payload or progress is lost (S9), so it is dead now. The other claims of its entry stand.</summary>
+    private async Task<TransactionResult?> FindOwnAsync(string id, JobRecord record, byte[] mark, RenewedLease lease)
     {
         Transaction read = new(
             [Value(keys.Claim[id]) == mark],
@@ -164,16 +166,38 @@ internal sealed class Claimer(WorkerParts worker)
         );
         try
         {
-            return (
-                await IdempotentRetry
-                    .RunAsync(() => store.TransactAsync(read), lease, CancellationToken.None)
-                    .ConfigureAwait(false)
-            ).Response;
+            try
+            {
+                return await RunAsync(read).ConfigureAwait(false);
+            }
+            catch (LoomException lost) when (lost.Code == LoomErrorCode.Corruption)
+            {
+                JobRecord dead = record.Failed(lost.Message).Ended(JobState.Dead, store.Time.GetUtcNow());
+                Transaction putAside = new(read.Compares, JobWrites.PutAside(keys, id, dead), [])
+                {
+                    History = lease.History,
+                };
+                if ((await RunAsync(putAside).ConfigureAwait(false)).Succeeded)
+                {
+                    await worker
+                        .Hooks.StartAsync(ending => worker.DiedAsync(id, dead, ending), CancellationToken.None)
+                        .ConfigureAwait(false);
+                }
+
+                return null;
+            }
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
             throw IdempotentRetry.Unknown(exception);
         }
+
+        async Task<TransactionResult> RunAsync(Transaction call) =>
+            (
+                await IdempotentRetry
+                    .RunAsync(() => store.TransactAsync(call), lease, CancellationToken.None)
+                    .ConfigureAwait(false)
+            ).Response;
     }
 
     /// <summary>The worker of the last attempt died. The job may be what killed it, so it is not begun again.</summary>

@@ -63,6 +63,8 @@ public sealed partial class LoomJobs
 
     internal JobReads Reads { get; }
 
+    internal Model.StoreHistory History => store?.History() ?? Model.StoreHistory.Endless;
+
     /// <summary>The store has not heard its cluster yet, so its date is only that of this machine.</summary>
     private bool LacksDate => store is not null && !StoreTime.IsAgreed(time);
 

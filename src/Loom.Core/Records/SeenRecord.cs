@@ -18,15 +18,25 @@ internal sealed class SeenRecord<TKey, TValue>
     private readonly ExceptionDispatchInfo? unreadable;
     private readonly string[][] entries;
 
-    public SeenRecord(MapLayout<TKey, TValue> map, Reader reader, string id, KeyValue? pair, KeyValue? definition)
+    public SeenRecord(
+        MapLayout<TKey, TValue> map,
+        Reader reader,
+        string id,
+        KeyValue? pair,
+        KeyValue? definition,
+        LoomException? loss = null
+    )
     {
         (this.map, this.reader, this.id, this.pair, this.definition) = (map, reader, id, pair, definition);
         indexes = map.IndexesForWrite();
         try
         {
-            value = pair is null ? default : map.ReadValue(id, pair);
+            value =
+                pair is null ? default
+                : loss is null ? map.ReadValue(id, pair)
+                : throw loss;
         }
-        catch (LoomException exception) when (exception.Code == LoomErrorCode.UnreadableRecord)
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.UnreadableRecord || exception == loss)
         {
             // A put or delete must be able to replace it. Its entries are not known, and stay until a rebuild.
             // A record of a higher version has another code, and stops every write.
@@ -149,7 +159,23 @@ internal static class SeenRecord
         string id
     )
     {
-        KeyValue?[] read = await reader.GetManyAsync([map.KeyOf(id), map.DefinitionKey]).ConfigureAwait(false);
-        return new(map, reader, id, read[0], read[1]);
+        try
+        {
+            KeyValue?[] read = await reader.GetManyAsync([map.KeyOf(id), map.DefinitionKey]).ConfigureAwait(false);
+            return new(map, reader, id, read[0], read[1]);
+        }
+        catch (LoomException loss) when (loss.Code == LoomErrorCode.Corruption)
+        {
+            // The value has no copy (S9). Its error advises a put or a delete, so these must work.
+            RangeQuery[] queries =
+            [
+                new(KeyRange.Single(map.KeyOf(id))) { KeysOnly = true },
+                new(KeyRange.Single(map.DefinitionKey)),
+            ];
+            RangeResult[] read = await reader
+                .RangesAsync(queries, ReadConsistency.Local, default)
+                .ConfigureAwait(false);
+            return new(map, reader, id, read[0].Pairs.SingleOrDefault(), read[1].Pairs.SingleOrDefault(), loss);
+        }
     }
 }

@@ -53,10 +53,12 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
     /// <summary>
     /// The caller's cluster has a leader, and knows this member's name and address with another directory (N6). So this
     /// directory was empty, and formed a cluster while that one could not be heard. A cluster that began from a backup
-    /// was meant to be a new one. A caller that this cluster knows proves nothing: else each cluster could end the other.
+    /// was meant to be a new one, unless the caller's began from that backup in the same way: then an option was left in
+    /// place. A caller that this cluster knows proves nothing: else each cluster could end the other.
     /// </summary>
     public bool IsOfFirstCluster(PeerHello theirs) =>
-        cluster is { IsFormed: true, Self.Origin: 0 }
+        cluster.IsFormed
+        && (cluster.Self.Origin == 0 || cluster.Self.Origin == theirs.Origin)
         && theirs.ClusterId != cluster.Id
         && (theirs.TokenHash == cluster.TokenHash || cluster.HasDefaultToken)
         && !theirs.Leader.IsNone
@@ -118,9 +120,12 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
             theirs.Origin == 0 ? $"{Name} was restored from a backup and {theirs.Name} was not"
             : origin == 0 ? $"{theirs.Name} was restored from a backup and {Name} was not"
             : $"{theirs.Name} and {Name} were restored from different backups, or in different ways";
+        (string serving, string restored) = formed ? (Name, theirs.Name) : (theirs.Name, Name);
         return new Refusal(
             HelloVerdict.OriginDiffers,
-            $"{difference}; restore all members of one cluster from the same file, with the same options"
+            formed || theirs.ClusterId != 0
+                ? $"{difference}. The cluster of {serving} has formed, and may have newer data. For {restored} to join it, empty the directory of {restored}, and start it without --restore-from. Only if that cluster is lost for good, stop {serving}, and restore all members from the same file"
+                : $"{difference}; restore all members of one cluster from the same file, with the same options"
         );
     }
 

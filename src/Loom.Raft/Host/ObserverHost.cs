@@ -107,6 +107,7 @@ internal sealed class ObserverHost : RaftHost
             Problem = Problem,
             Snapshot = follower.Progress,
             IsObserver = true,
+            SourceLacksData = follower.SourceLacksData,
             ObserverDatacenter = Context.Options.Datacenter,
         };
 

@@ -69,6 +69,9 @@ internal sealed class SourceFollower
     /// <summary>The observer has left the history of its state, and has no other state yet.</summary>
     public bool IsBetweenHistories => isBetweenHistories;
 
+    /// <inheritdoc cref="SourceClock.SourceLacksData"/>
+    public bool SourceLacksData => clock.SourceLacksData;
+
     public SnapshotProgress? Progress => receiver.Progress;
 
     // Never disposed of: late threads may wait for it.

@@ -156,6 +156,9 @@ public sealed class RaftNodeOptions
     /// <summary>On an observer: the file that has its state of a lost history, while that exists. Its source hears of it.</summary>
     internal Func<string?> KeptCopy { get; set; } = static () => null;
 
+    /// <summary>On a member: its state has lost records, so its observers are to offer copies (S9). It must not wait.</summary>
+    internal Func<bool> LacksData { get; set; } = static () => false;
+
     /// <summary>
     /// For tests: frames received from a datacenter are held, in order per peer, for this time (the demo's WAN).
     /// Default empty.

@@ -44,6 +44,9 @@ public sealed record RaftNodeStatus
     /// <summary>The cluster of an observer that this member has just refused, because it does not continue it. 0: none.</summary>
     internal ulong RefusedCluster { get; init; }
 
+    /// <summary>On an observer: its last source has lost records, and no member has a copy.</summary>
+    internal bool SourceLacksData { get; init; }
+
     /// <summary>Up to ten observers that have, or have kept, entries which this cluster has lost.</summary>
     internal IReadOnlyList<Model.NewerObserver> NewerObservers { get; init; } = [];
 

@@ -57,7 +57,8 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
         // It goes first, so an observer knows the date when its first read has passed.
         if (echo is { } stamp && source.Dates is { } dates)
         {
-            connection.Send(FrameKind.Pong, source.Encode(dates.Respond(stamp, source.Now()), Pong.Encode));
+            Pong pong = dates.Respond(stamp, source.Now()) with { LacksData = source.Options.LacksData() };
+            connection.Send(FrameKind.Pong, source.Encode(pong, Pong.Encode));
         }
 
         echo = null;

@@ -22,6 +22,13 @@ internal sealed class SourceClock(AgreedDate date, Func<long> now, ILogger log)
 
     public long Now => now();
 
+    /// <inheritdoc cref="Pong.LacksData"/>
+    public bool SourceLacksData
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    }
+
     /// <exception cref="WireException">Not a ping of an observer.</exception>
     public static (long Echo, ObserverClock Clock) DecodePing(ref WireReader reader, string name, long now)
     {
@@ -66,6 +73,7 @@ internal sealed class SourceClock(AgreedDate date, Func<long> now, ILogger log)
             clocks.Add(pong, at);
         }
 
+        SourceLacksData = pong.LacksData;
         date.LogChange(log);
     }
 }

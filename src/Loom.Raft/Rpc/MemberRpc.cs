@@ -40,7 +40,7 @@ internal sealed class MemberRpc(
     /// </summary>
     /// <param name="member">Its id.</param>
     /// <param name="topic">As given to <see cref="Handle"/>.</param>
-    /// <param name="request">At most 64 KiB. It is copied.</param>
+    /// <param name="request">At most 4 MiB. It is copied.</param>
     /// <param name="timeout">More than zero. More than 15 seconds count as 15.</param>
     /// <param name="cancellationToken">Stops the waiting, with <see cref="OperationCanceledException"/>.</param>
     public Task<MemberResponse> CallAsync(
@@ -59,7 +59,7 @@ internal sealed class MemberRpc(
 
     /// <summary>Asks all members at once, this one too. The responses are in the order of the configuration.</summary>
     /// <param name="topic">As given to <see cref="Handle"/>.</param>
-    /// <param name="request">At most 64 KiB. It is copied.</param>
+    /// <param name="request">At most 4 MiB. It is copied.</param>
     /// <param name="timeout">For all together, more than zero. More than 15 seconds count as 15.</param>
     /// <param name="cancellationToken">Stops the waiting, with <see cref="OperationCanceledException"/>.</param>
     public async Task<IReadOnlyList<MemberResponse>> CallAllAsync(

@@ -9,7 +9,7 @@ namespace Loom.Raft.Rpc;
 internal sealed record RpcRequest(string Topic, ReadOnlyMemory<byte> Bytes, TimeSpan Timeout)
 {
     public const int MaxTopic = 64;
-    public const int MaxBytes = 64 * 1024;
+    public const int MaxBytes = 4 << 20;
     public const int MaxWireBytes = MaxBytes + MaxTopic + 12;
 
     /// <summary>Less than <see cref="ChannelSettings.BulkSilenceLimit"/>, which would end the connection first.</summary>

@@ -63,12 +63,39 @@ internal static class BackupListing
 
     /// <summary>
     /// Of the cluster that wrote last, the backup with the highest revision. Its time alone does not tell: a clock can be
-    /// wrong, and a copy of an old file is new.
+    /// wrong, and a copy of an old file is new. But if a member has since taken a backup of a lower revision, the disks
+    /// have gone back, and that one continues the history.
     /// </summary>
-    public static LoomBackupFile? Newest(IReadOnlyList<LoomBackupFile> files) =>
-        files.MaxBy(file => file.Time) is { } last
-            ? files.Where(file => file.ClusterId == last.ClusterId).MaxBy(file => (file.Revision?.Number, file.Time))
+    public static LoomBackupFile? Newest(IReadOnlyList<LoomBackupFile> files)
+    {
+        if (Highest(files, files.MaxBy(file => file.Time)) is not { } highest)
+        {
+            return null;
+        }
+
+        LoomBackupFile[] scheduled =
+        [
+            .. files.Where(file => file.ClusterId == highest.ClusterId && file.Member is not null),
+        ];
+        return scheduled
+            .Where(file => file.Time > highest.Time && file.Time <= DateTimeOffset.UtcNow)
+            .Where(file =>
+                scheduled.Any(earlier =>
+                    earlier.Member == file.Member && earlier.Time < file.Time && earlier.Revision > file.Revision
+                )
+            )
+            .MaxBy(file => file.Time)
+            ?? highest;
+    }
+
+    /// <summary>Why the newest backup may be another one, in sentences without the last point. Null: there is no doubt.</summary>
+    public static string? Doubt(IReadOnlyList<LoomBackupFile> files, LoomBackupFile newest) =>
+        Highest(files, newest) is { } highest && highest.Revision > newest.Revision
+            ? $"{highest.Path} is older, and has a higher revision. So the members went back to older copies of their disks, or their date was wrong. In the second case, restore that file"
             : null;
+
+    private static LoomBackupFile? Highest(IReadOnlyList<LoomBackupFile> files, LoomBackupFile? sibling) =>
+        files.Where(file => file.ClusterId == sibling!.ClusterId).MaxBy(file => (file.Revision?.Number, file.Time));
 
     /// <summary>A file with the name of a scheduled backup is listed also when it is damaged: a test must find that.</summary>
     private static LoomBackupFile? Describe(

@@ -85,6 +85,7 @@ internal sealed class MemberInspector : IDisposable
         root.Time = DateTimeOffset.UtcNow;
         root.LacksDate = !StoreTime.IsAgreed(replica.Time);
         root.ObserverClocks = ObserverClockReport.Of(status.Raft.ObserverClocks);
+        root.ApplyLacksValue = status.Raft.ApplyLacksData;
         root.NewerObservers = status.Raft.NewerObservers;
         root.CheckpointIndex = status.Raft.CheckpointIndex;
         root.Versions = status.Versions;

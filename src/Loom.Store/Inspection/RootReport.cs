@@ -50,6 +50,9 @@ internal sealed record RootReport
     /// <summary>One for each other member.</summary>
     public IReadOnlyList<LinkReport> Links { get; set; } = [];
 
+    /// <summary>The next committed write needs a value that has no copy.</summary>
+    public bool ApplyLacksValue { get; set; }
+
     /// <summary>The member knows no date of the cluster, so its workers wait.</summary>
     public bool LacksDate { get; set; }
 

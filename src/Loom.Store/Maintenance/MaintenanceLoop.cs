@@ -33,6 +33,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private readonly QuotaHistory history;
     private readonly LeaseExpiry leases;
     private readonly TokenTask tokens;
+    private readonly OfferTask offers;
     private readonly Lock gate = new();
     private readonly CancellationTokenSource closing = new();
 
@@ -80,6 +81,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         history = new QuotaHistory(machine, settings, propose, CatchUpAsync, log);
         leases = new LeaseExpiry(machine, options.HeartbeatInterval, propose, log);
         tokens = new TokenTask(machine, options.AuthTokenTimeToLive, propose, CatchUpAsync, log);
+        offers = new OfferTask(node, machine);
         Notes = new AuditNotes(node, propose, time);
         ending = closing.Token;
 
@@ -223,6 +225,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
         FollowSettings(raft.MemberId);
         Notes.Tick(raft, stop);
+        offers.Tick(now, raft, stop);
         StateGeneration state = machine.Current;
         bool leads = raft.Leader == raft.MemberId && !raft.NoQuorum;
         history.Tick(now, leads, stop);

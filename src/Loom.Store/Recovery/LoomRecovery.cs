@@ -104,6 +104,7 @@ internal static class LoomRecovery
             using RaftDirectory directory = RaftDirectory.OpenForReading(best.Path);
             using LoomStateMachine machine = new(new KeyIndex(), RecordsOf(best));
             using RaftReplay replay = directory.Replay(machine, best.Beside);
+            replay.ApplyTo(replay.LastIndex, cancellationToken);
             RequireSame(best, replay);
             LoomBackupKeys? keys = BackupSettings.Keys(options);
             LoomBackupReport? saved = File.Exists(backup) ? LoomBackup.Verify(backup, keys, cancellationToken) : null;
@@ -138,7 +139,6 @@ internal static class LoomRecovery
         CancellationToken cancellationToken
     )
     {
-        replay.ApplyTo(replay.LastIndex, cancellationToken);
         LoomBackupStream archive = new(replay.Capture(header => WithEpochOf(replay, header)));
         await using (archive.ConfigureAwait(false))
         {
@@ -219,6 +219,8 @@ internal static class LoomRecovery
 
     private static string? ProblemOf(RaftReplay replay) =>
         replay.LeftOut is { } why ? $"Not all of it can be used: {why}."
+        : replay.BlockedIndex is { } blocked
+            ? $"Entry {blocked} of its log needs a value that none of these directories has. It cannot be applied, nor can any later one."
         : replay.LostIndex is { } lost
             ? $"Entry {lost} of its log is damaged, and none of these directories has a copy."
         : null;

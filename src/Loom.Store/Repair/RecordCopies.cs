@@ -15,10 +15,13 @@ internal sealed record CopySource(string Name, Func<byte[], ReadOnlyMemory<byte>
 /// request  = [ main, sub, main, sub … ]
 /// response = for each of the first keys: nil (no intact copy), or checksum (RecordChecksum) and bytes
 /// </code>
+/// No member can call an observer. So an observer sends an *offer*: the member's last request, and its own response.
+/// The first offer is empty. The member responds with its next request, or with nothing.
 /// </summary>
 internal static class RecordCopies
 {
     public const string Topic = "loom.records";
+    public const string OfferTopic = "loom.records.offer";
 
     /// <summary>Of one request.</summary>
     public const int MaxRecords = 1024;
@@ -36,28 +39,64 @@ internal static class RecordCopies
         Func<DamagedRecord, ReadOnlyMemory<byte>, bool> take
     )
     {
-        bool hasRoom = true;
         int next = 0;
-        while (next < wanted.Count && hasRoom && source.Call(Request(wanted[next..])) is { IsEmpty: false } response)
+        bool goesOn = true;
+        while (
+            goesOn
+            && next < wanted.Count
+            && source.Call(Request([.. wanted[next..].Select(one => one.At)])) is { IsEmpty: false } response
+        )
         {
-            for (MessagePackReader reader = new(response); !reader.End && next < wanted.Count; next++)
-            {
-                if (reader.TryReadNil())
-                {
-                    continue;
-                }
-
-                (uint checksum, byte[] copy) = (reader.ReadUInt32(), reader.ReadBytes()!.Value.ToArray());
-                if (checksum != RecordChecksum.Of(wanted[next].At, copy))
-                {
-                    return false;
-                }
-
-                hasRoom &= take(wanted[next], copy);
-            }
+            int first = next;
+            next += Read(
+                response,
+                wanted.Count - first,
+                i => wanted[first + i].At,
+                (i, copy) => goesOn &= take(wanted[first + i], copy),
+                out bool isWhole
+            );
+            goesOn &= isWhole;
         }
 
         return next == wanted.Count;
+    }
+
+    public static byte[] Request(ReadOnlySpan<RecordKey> wanted)
+    {
+        ArrayBufferWriter<byte> request = new();
+        MessagePackWriter writer = new(request);
+        writer.WriteArrayHeader(2 * wanted.Length);
+        foreach (RecordKey at in wanted)
+        {
+            writer.Write(at.Main);
+            writer.Write(at.Sub);
+        }
+
+        writer.Flush();
+        return request.WrittenSpan.ToArray();
+    }
+
+    /// <summary>Takes the copies of an offer. Gives the request for the lost records that follow those of the offer.</summary>
+    public static byte[] TakeOffer(RecordRepair repair, ReadOnlyMemory<byte> offer)
+    {
+        MessagePackReader reader = new(offer);
+        RecordKey[] asked = offer.IsEmpty ? [] : KeysOf(ref reader);
+        bool hasRoom = true;
+        int answered = Read(
+            offer[(int)reader.Consumed..],
+            asked.Length,
+            i => asked[i],
+            (i, copy) => hasRoom &= repair.TakeOffer(asked[i], copy),
+            out _
+        );
+        RecordKey[] next =
+        [
+            .. repair
+                .Offerable()
+                .Where(at => hasRoom && (answered == 0 ? offer.IsEmpty : at.CompareTo(asked[answered - 1]) > 0))
+                .Take(MaxRecords),
+        ];
+        return next.Length == 0 ? [] : Request(next);
     }
 
     /// <summary>It reads only what is here. So two members that lack the same record never wait for each other.</summary>
@@ -65,9 +104,8 @@ internal static class RecordCopies
     {
         ArrayBufferWriter<byte> response = new();
         MessagePackReader reader = new(request);
-        for (int left = reader.ReadArrayHeader() / 2; left > 0 && response.WrittenCount < EnoughBytes; left--)
+        foreach (RecordKey at in KeysOf(ref reader).TakeWhile(_ => response.WrittenCount < EnoughBytes))
         {
-            RecordKey at = new(reader.ReadInt64(), reader.ReadInt32());
             MessagePackWriter writer = new(response);
             if (records is not null && records.TryReadIntact(at, out ReadOnlyMemory<byte> stored))
             {
@@ -85,18 +123,44 @@ internal static class RecordCopies
         return response.WrittenSpan.ToArray();
     }
 
-    private static byte[] Request(List<DamagedRecord> wanted)
+    private static RecordKey[] KeysOf(ref MessagePackReader request)
     {
-        ArrayBufferWriter<byte> request = new();
-        MessagePackWriter writer = new(request);
-        writer.WriteArrayHeader(2 * wanted.Count);
-        foreach (DamagedRecord record in wanted)
+        RecordKey[] keys = new RecordKey[Math.Min(MaxRecords, request.ReadArrayHeader() / 2)];
+        for (int i = 0; i < keys.Length; i++)
         {
-            writer.Write(record.At.Main);
-            writer.Write(record.At.Sub);
+            keys[i] = new(request.ReadInt64(), request.ReadInt32());
         }
 
-        writer.Flush();
-        return request.WrittenSpan.ToArray();
+        return keys;
+    }
+
+    /// <summary>Returns for how many records the response has an answer. It ends before a copy that has not come whole.</summary>
+    private static int Read(
+        ReadOnlyMemory<byte> response,
+        int asked,
+        Func<int, RecordKey> keyOf,
+        Action<int, byte[]> take,
+        out bool isWhole
+    )
+    {
+        int next = 0;
+        isWhole = true;
+        for (MessagePackReader reader = new(response); !reader.End && next < asked; next++)
+        {
+            if (reader.TryReadNil())
+            {
+                continue;
+            }
+
+            (uint checksum, byte[] copy) = (reader.ReadUInt32(), reader.ReadBytes()!.Value.ToArray());
+            if (!(isWhole = checksum == RecordChecksum.Of(keyOf(next), copy)))
+            {
+                break;
+            }
+
+            take(next, copy);
+        }
+
+        return next;
     }
 }

@@ -33,6 +33,7 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
     private readonly SortedDictionary<RecordKey, DamagedRecord> noted = [];
     private long unwrittenBytes;
     private long repaired;
+    private volatile bool lacksCopies;
 
     /// <summary>Says which records are needed. Null until the store is in force: nothing is written before.</summary>
     public IRecordOwner? Owner
@@ -40,6 +41,9 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
+
+    /// <summary>At the last fetch, no member had a copy of some record. It takes no lock.</summary>
+    public bool LacksCopies => lacksCopies;
 
     public bool IsFull => Select(all => all.Count) >= MaxNoted;
 
@@ -70,6 +74,21 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         }
     }
 
+    /// <summary>The lost records that an observer may offer. Its history may be another one, so a hash must verify each.</summary>
+    public RecordKey[] Offerable() => [.. Lost().Where(IsVerifiable).Select(record => record.At)];
+
+    /// <summary>An observer offers a copy. Any thread; the next fetch has it written.</summary>
+    public bool TakeOffer(RecordKey at, ReadOnlyMemory<byte> copy)
+    {
+        lock (gate)
+        {
+            return noted.GetValueOrDefault(at) is not { } record
+                || record.Stage != DamageStage.Lost
+                || !IsVerifiable(record)
+                || (HasRoom && Offer(record, copy, "an observer"));
+        }
+    }
+
     /// <summary>Looks for copies of the records that are due. One thread; it waits for the disk and the members.</summary>
     public void Fetch(Func<long> now)
     {
@@ -96,6 +115,8 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         {
             Remove(record);
         }
+
+        lacksCopies = Lost().Any(IsVerifiable);
     }
 
     /// <summary>Stores the copies anew, each between two batches. One thread, which may be another than that of <see cref="Fetch"/>.</summary>
@@ -112,6 +133,7 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
             owner.BetweenBatches(() => Settle(record, owner, done));
         }
 
+        lacksCopies = lacksCopies && Lost().Any(IsVerifiable);
         if (done.Count > 0)
         {
             Interlocked.Add(ref repaired, done.Count);
@@ -126,6 +148,9 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
     }
 
     private bool HasRoom => Interlocked.Read(ref unwrittenBytes) < MaxUnwrittenBytes;
+
+    private static bool IsVerifiable(DamagedRecord record) =>
+        record.Stub is { } stub && RecordStub.MarkOf(stub).Hash != 0;
 
     private static bool IsWritable(DamagedRecord record) =>
         record is { Stage: DamageStage.Fetched or DamageStage.Needless } or { Stage: DamageStage.Lost, MustMove: true };
@@ -196,10 +221,14 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
 #if LOOM_MUTATIONS
         fits |= Raft.Diagnostics.Mutations.On("S9-unverified-copy");
 #endif
-        if (fits)
+        lock (gate)
         {
-            (record.Copy, record.Source, record.Stage) = (copy, source, DamageStage.Fetched);
-            Interlocked.Add(ref unwrittenBytes, copy.Length);
+            // An observer's offer may have come first.
+            if (fits && record.Stage is DamageStage.Wanted or DamageStage.Lost)
+            {
+                (record.Copy, record.Source, record.Stage) = (copy, source, DamageStage.Fetched);
+                Interlocked.Add(ref unwrittenBytes, copy.Length);
+            }
         }
 
         return HasRoom || record.IsAwaited;

@@ -11,21 +11,33 @@ internal static class RecordRpc
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>A state that is wrong, or is still to come, gives no copies (S5).</summary>
-    public static void Serve(MemberRpc rpc, LoomStateMachine machine) =>
-        rpc.Handle(
+    public static void Serve(MemberRpc rpc, LoomStateMachine machine)
+    {
+        _ = rpc.Handle(
             RecordCopies.Topic,
             (request, cancellationToken) =>
-                ColdReads.RunAsync(
-                    request,
-                    keys =>
-                        RecordCopies.Respond(
-                            machine.Current is { IsCondemned: false, Records: IStoredRecords own } ? own : null,
-                            keys
-                        ),
-                    cancellationToken
-                ),
+                ColdReads.RunAsync(request, keys => RecordCopies.Respond(Giving(machine), keys), cancellationToken),
             isForObservers: true
         );
+        _ = rpc.Handle(
+            RecordCopies.OfferTopic,
+            (offer, _) => new(machine.Records.Repair is { } repair ? RecordCopies.TakeOffer(repair, offer) : []),
+            isForObservers: true
+        );
+    }
+
+    /// <summary>An observer gives a member the records that no member has. It blocks its thread.</summary>
+    public static void Offer(IRaftNode observer, LoomStateMachine machine, MemberId member, CancellationToken stop)
+    {
+        byte[] offer = [];
+        while (
+            !stop.IsCancellationRequested
+            && Call(observer, member, RecordCopies.OfferTopic, offer) is { IsEmpty: false } request
+        )
+        {
+            offer = [.. request.Span, .. RecordCopies.Respond(Giving(machine), request)];
+        }
+    }
 
     /// <summary>The other members: the source of an observer first, then those that are heard, the nearest first. Null: this one has no cluster yet.</summary>
     public static IReadOnlyList<CopySource>? Sources(IRaftNode? node)
@@ -44,17 +56,21 @@ internal static class RecordRpc
                         ? -1
                         : Distance(status.Peers.FirstOrDefault(peer => peer.Id == member.Id))
                 )
-                .Select(member => new CopySource(member.Name, request => Call(node, member.Id, request))),
+                .Select(member => new CopySource(member.Name, request =>
+                    Call(node, member.Id, RecordCopies.Topic, request)
+                )),
         ];
     }
+
+    private static IStoredRecords? Giving(LoomStateMachine machine) =>
+        machine.Current is { IsCondemned: false, Records: IStoredRecords own } ? own : null;
 
     private static double Distance(PeerStatus? peer) =>
         peer is { IsHeard: true, RttMilliseconds: >= 0 } ? peer.RttMilliseconds : double.MaxValue;
 
 #pragma warning disable VSTHRD002, RS0030 // The thread of the repair waits. It is not one of the pool.
-    private static ReadOnlyMemory<byte>? Call(IRaftNode node, MemberId member, byte[] request) =>
-        node.Rpc.CallAsync(member, RecordCopies.Topic, request, Timeout).GetAwaiter().GetResult()
-            is { Problem: null } response
+    private static ReadOnlyMemory<byte>? Call(IRaftNode node, MemberId member, string topic, byte[] request) =>
+        node.Rpc.CallAsync(member, topic, request, Timeout).GetAwaiter().GetResult() is { Problem: null } response
             ? response.Bytes
             : (ReadOnlyMemory<byte>?)null;
 #pragma warning restore VSTHRD002, RS0030

@@ -105,6 +105,8 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 
     public DamageReport Damage => repair.Report;
 
+    RecordRepair IRecordStore.Repair => repair;
+
     /// <inheritdoc/>
     /// <remarks>Files that the checkpoint before still needs count until they are deleted.</remarks>
     public long SizeBytes => store.Log.TailAddress - device.Files.FirstAddress;

@@ -80,7 +80,7 @@ internal static class WatchHistory
         }
     }
 
-    /// <summary>The pair before an event; null: none, or it is compacted.</summary>
+    /// <summary>The pair before an event; null: none, or it is compacted or lost.</summary>
     public static KeyValue? Previous(Func<StateGeneration> current, PublishedEvent change)
     {
         long at = change.Plain.Pair.ModRevision.Number - 1;
@@ -108,6 +108,11 @@ internal static class WatchHistory
                 {
                     throw Corruption(gone);
                 }
+            }
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.Corruption)
+            {
+                // The event is the put or delete that mends the key (S9). It must not end the watches of other keys.
+                return null;
             }
             catch (LoomException exception) when (exception.Code == LoomErrorCode.Stopped && current() != state) { }
         }

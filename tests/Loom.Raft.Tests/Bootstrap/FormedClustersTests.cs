@@ -195,6 +195,31 @@ public sealed class FormedClustersTests
         Assert.That(called[0].Formation.SecondCluster is not null, Is.EqualTo(ends));
     }
 
+    /// <summary>A restore with the same origin repeats the revisions of the caller's cluster, so no operator has meant it.</summary>
+    [TestCase(7UL, true)]
+    [TestCase(8UL, false)]
+    public void A_member_that_was_restored_again_ends_only_beside_the_same_restore(ulong origin, bool ends)
+    {
+        FormingMember[] grown = Serving(Old, origin: 7);
+        FormingMember again = new(Old[0].Name, 99, Old[..1], "t", origin);
+        FormingMember.Meet(again);
+        again.Formation.Report(again.Id, 100);
+
+        _ = grown[1].Dial(again);
+        Assert.That(again.Formation.SecondCluster is not null, Is.EqualTo(ends));
+    }
+
+    [Test]
+    public void A_restored_member_beside_a_cluster_that_serves_is_told_to_join_it()
+    {
+        FormingMember[] serving = Serving(Old, origin: 0);
+        FormingMember restored = new(Old[0].Name, 99, Old, "t", origin: 7);
+        Assert.That(
+            new[] { restored.Dial(serving[1]).Reason, serving[1].Dial(restored).Reason },
+            Has.All.Contains($"empty the directory of {restored.Name}, and start it without --restore-from")
+        );
+    }
+
     private static InitialMember Voter(string name, int host) =>
         new(name, name, MemberRole.Voter, [$"http://h{host}:1"]);
 

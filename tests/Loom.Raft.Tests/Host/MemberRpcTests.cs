@@ -57,7 +57,7 @@ public sealed class MemberRpcTests
             Text(await CallAsync("size", BitConverter.GetBytes(RpcResponse.MaxBytes + 1))),
             Does.Contain("at most")
         );
-        Assert.That(Text(await CallAsync("name", new byte[64 * 1024])), Has.Length.EqualTo(4 + (64 * 1024)));
+        Assert.That(Text(await CallAsync("name", new byte[4 << 20])), Has.Length.EqualTo(4 + (4 << 20)));
         Assert.That(
             Text(await CallAsync("hangs", [], TimeSpan.FromMilliseconds(50))),
             Is.EqualTo("west did not answer in time.")

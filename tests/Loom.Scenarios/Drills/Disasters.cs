@@ -185,7 +185,15 @@ internal sealed class Disasters(Site site, int seed)
         )
         {
             Array.ForEach(victims, victim => damage[victim].Flip(lost, inLog: false));
-            site.Fleet.ExcuseKey(lost);
+            site.Fleet.MayBeCalledLost(lost);
+
+            // After another disaster, the observer may have the only copy of other keys.
+            if (!site.Fleet.HasLosses && random.Next(2) == 0)
+            {
+                site.StartObserver();
+                site.Fleet.ExcuseKey(lost);
+                site.Note("DISASTER: the observer has lost its copy");
+            }
         }
 
         Array.ForEach(victims, victim => damage[victim].Write(hitsHints));

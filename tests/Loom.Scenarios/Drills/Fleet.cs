@@ -31,6 +31,8 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
     private Task watchers = Task.CompletedTask;
     private int begun;
 
+    public bool HasLosses => losses.Count > 0;
+
     public static string KeyOf(int number) => $"d/{number:d6}";
 
     public static byte[] ValueOf(int number) =>
@@ -77,11 +79,11 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
         );
     }
 
-    /// <summary>The value of this key has no copy on any member.</summary>
+    /// <summary>The value of this key has no copy anywhere.</summary>
     public void ExcuseKey(int number) => excusedKeys[KeyOf(number)] = true;
 
-    /// <summary>The observer had its value.</summary>
-    public void OweKey(string key) => excusedKeys[key] = false;
+    /// <summary>Only the observer has the value of this key. The doctor may name it before that copy has arrived.</summary>
+    public void MayBeCalledLost(int number) => excusedKeys[KeyOf(number)] = false;
 
     public bool IsExcused(string key) => excusedKeys.ContainsKey(key);
 

@@ -34,6 +34,15 @@ internal sealed class Site : IAsyncDisposable
 
     public async Task StartAsync()
     {
+        StartObserver();
+        await Cluster.StartAsync();
+        await Observer.WaitUntilReadyAsync();
+    }
+
+    /// <summary>An observer that ran before loses its copy.</summary>
+    public void StartObserver()
+    {
+        Observer.Dispose();
         string seeds = string.Join(',', Cluster.Members.Select(member => member.PeerUrl));
         string home = Directory.CreateDirectory(Path.Combine(Cluster.Root, "observer")).FullName;
         Observer = NodeProgram.Serve(
@@ -50,8 +59,6 @@ internal sealed class Site : IAsyncDisposable
             ],
             new Dictionary<string, string> { ["TMPDIR"] = home }
         );
-        await Cluster.StartAsync();
-        await Observer.WaitUntilReadyAsync();
     }
 
     public void Note(string what) => journal.Enqueue($"{age.Elapsed.TotalSeconds, 6:F1} s  {what}");

@@ -129,10 +129,9 @@ public sealed class FollowingTests
 
         await PutAsync(await site.ConnectAsync(), "k/kept");
         string backup = site.Save();
-        using WatchedProcess holder = Begin("lock", "L", "--ttl", "1h", "--", "sh", "-c", "echo holds; sleep 3600");
+        using WatchedProcess holder = Begin("lock", "L", "--ttl", "1h", "--", "sh", "-c", "echo holds >&2; sleep 3600");
         await holder.WaitUntilSaysAsync("holds");
         using WatchedProcess watch = Begin("watch", "L", "--prefix", "--rev", "1");
-        await watch.WaitUntilSaysAsync("L/");
         using WatchedProcess waiter = Begin("lock", "L", "--ttl", "1h", "--", "echo", "second");
         await Wait.UntilAsync(() => watch.Lines.Count(line => line.Contains("L/", StringComparison.Ordinal)) > 1);
 

@@ -62,6 +62,32 @@ public sealed class HostedFollowingTests
     }
 
     [Test]
+    public async Task A_schedule_that_was_deployed_after_the_backup_is_stored_again()
+    {
+        await using Site site = await OneAsync();
+        LoomClient other = await site.ConnectAsync();
+        await PutAsync(other, "kept");
+        string backup = site.Save();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddLoomClient(site.Configure).AddJobSchedule("work", "nightly", "0 3 * * *");
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        await UntilStoredAsync();
+
+        site.Restore(backup);
+        await site.Cluster.ServeAsync();
+
+        await UntilStoredAsync();
+        await host.StopAsync();
+
+        async Task UntilStoredAsync() =>
+            _ = await Wait.UntilAsync(
+                () => UntilServedAsync(() => new LoomJobs(other, "work").ListSchedulesAsync()),
+                schedules => schedules.Count == 1
+            );
+    }
+
+    [Test]
     public async Task The_advice_of_the_doctor_saves_what_only_an_observer_has()
     {
         await using Site site = await OneAsync();

@@ -103,6 +103,11 @@ internal sealed class RulesTests
         ("no inodes", p => p["b"].Root!.Disk!.FreeInodes = 0, "Critical disk-full b"),
         ("import runs", p => p["b"].Root!.IsImporting = true, "Warning import-unfinished"),
         ("records were repaired", p => p["b"].Root!.RepairedRecords = 2, "Note records-repaired b"),
+        (
+            "a write needs it",
+            p => (p["b"].Root!.LostValues, p["b"].Root!.ApplyLacksValue) = ("a key", true),
+            "Critical writes-blocked b"
+        ),
         ("a value is lost", p => p["b"].Root!.LostValues = "a key", "Critical value-lost b"),
         ("an old value is lost", p => p["b"].Root!.LostHistory = "a key", "Warning history-lost b"),
         (

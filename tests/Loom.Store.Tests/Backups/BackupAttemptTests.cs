@@ -80,6 +80,57 @@ internal sealed class BackupAttemptTests : BackupFolderTest
     }
 
     [Test]
+    public async Task After_the_disks_went_back_the_lost_history_is_kept_and_is_not_the_newest()
+    {
+        DateTimeOffset past = DateTimeOffset.UtcNow.AddDays(-1);
+        await using LoomStore store = await OpenAsync(keep: 2);
+        List<string> taken = [(await Attempt(store).RunAsync(past.AddHours(1), default)).Path];
+        string[] lost =
+        [
+            .. Enumerable
+                .Range(30, 2)
+                .Select(revision => Path.Combine(Folder, $"{new BackupName("default", Cluster, past, revision, 1)}")),
+        ];
+        Array.ForEach(lost, file => File.Copy(taken[0], file));
+        foreach (int hour in (int[])[2, 3])
+        {
+            await store.PutAsync("b"u8.ToArray(), Secret);
+            taken.Add((await Attempt(store).RunAsync(past.AddHours(hour), default)).Path);
+        }
+
+        IReadOnlyList<LoomBackupFile> files = LoomBackup.List(Folder);
+        Assert.That(files.Select(file => file.Path), Is.EquivalentTo(lost.Concat(taken[1..])));
+        Assert.That(BackupListing.Newest(files)!.Path, Is.EqualTo(taken[^1]));
+        Assert.That(BackupListing.Doubt(files, BackupListing.Newest(files)!), Does.StartWith(lost[^1]));
+    }
+
+    /// <summary>Cluster 1 was restored from its revision 2, and cluster 2 has served since its only backup.</summary>
+    [TestCase(1UL, 5, 1_000_000_000, true)]
+    [TestCase(1UL, 5, 2_000_000_002, false)]
+    [TestCase(2UL, 1_000_000_002, 1_000_000_000, false)]
+    public void No_restore_begins_near_the_revisions_of_a_later_cluster(
+        ulong cluster,
+        long revision,
+        long bump,
+        bool isRefused
+    )
+    {
+        LoomBackupFile later = new()
+        {
+            Path = "later",
+            Name = "later",
+            Bytes = 1,
+            Time = Start,
+            ClusterId = 2,
+            Revision = new(1_000_000_002),
+        };
+        Assert.That(
+            EarlierBackups.From((cluster, revision), revision + bump, [later], new()) is not null,
+            Is.EqualTo(isRefused)
+        );
+    }
+
+    [Test]
     public async Task Retention_deletes_no_file_of_another_member_cluster_or_program()
     {
         await using LoomStore store = await OpenAsync(keep: 1);

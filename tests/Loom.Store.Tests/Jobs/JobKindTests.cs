@@ -192,7 +192,7 @@ internal sealed partial class JobKindTests
             await Task.WhenAll(
                 host.Services.GetServices<IHostedService>()
                     .OfType<Loom.Store.Hosting.JobScheduleService>()
-                    .Select(one => one.ExecuteTask!)
+                    .Select(one => one.Declared)
             );
             Assert.That((await queue.Jobs.ListSchedulesAsync()).SingleOrDefault()?.Cron, Is.EqualTo(expected));
             await host.StopAsync();

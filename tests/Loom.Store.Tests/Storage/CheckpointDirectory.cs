@@ -129,9 +129,11 @@ internal sealed class CheckpointDirectory : IDisposable
         return FileBytes();
     }
 
-    /// <summary>Of all files. They go only in checkpoints.</summary>
+    /// <summary>Of all files. The scrub may delete a file of hints meanwhile.</summary>
     public long FileBytes() =>
-        System.IO.Directory.GetFiles(Path, "*", SearchOption.AllDirectories).Sum(file => new FileInfo(file).Length);
+        System
+            .IO.Directory.GetFiles(Path, "*", SearchOption.AllDirectories)
+            .Sum(file => new FileInfo(file) is { Exists: true } there ? there.Length : 0);
 
     /// <summary>A checkpoint of what is applied; returns when it is durable.</summary>
     public void Checkpoint()

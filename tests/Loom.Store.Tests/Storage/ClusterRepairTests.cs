@@ -93,6 +93,28 @@ internal sealed class ClusterRepairTests
         Assert.That((await BackUpAsync(cluster, 0)).LostValues, Is.Zero);
     }
 
+    /// <summary>The observer's own copy lets the compare into the log. Until a member has that copy, all appliers wait.</summary>
+    [Test]
+    public async Task An_observer_gives_the_last_copy_to_members_whose_appliers_wait()
+    {
+        await using FedCluster cluster = await StartAsync();
+        LoomStore observer = await cluster.ObserveAsync(2);
+        await RetryAsync(async () => await observer.ReadBarrierAsync());
+        Array.ForEach([0, 1, 2], member => Flip(FirstFile(cluster[member]), 5));
+
+        Compare same = new(KeyRange.Single(Key(5)), CompareTarget.Value, CompareResult.Equal, 0, Value(5));
+        Task writing = observer.TransactAsync(new([same], [new PutOperation(Key(Keys), Value(0))], [])).AsTask();
+        await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        foreach (LoomStore member in Enumerable.Range(0, 3).Select(i => cluster[i]))
+        {
+            await RetryAsync(async () => await member.ReadBarrierAsync());
+            Assert.That(await ReadAsync(member, Keys), Is.EqualTo(Value(0)));
+            Assert.That(await ReadAsync(member, 5), Is.EqualTo(Value(5)));
+            await Wait.UntilAsync(() => member.Status.Warnings.Count == 0);
+        }
+    }
+
     private static byte[] Key(int number) => Encoding.ASCII.GetBytes($"key/{number:d3}");
 
     private static byte[] Value(int number)

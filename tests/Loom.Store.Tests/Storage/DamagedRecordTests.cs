@@ -112,6 +112,49 @@ internal sealed class DamagedRecordTests
         Assert.That(await store.GetAsync<string>("damaged"), Is.EqualTo("new"));
     }
 
+    /// <summary>The member dies before its next checkpoint, and the compared value is damaged when it replays its log.</summary>
+    [Test]
+    public async Task A_recovery_gives_up_the_write_that_needs_it_and_says_so()
+    {
+        string file = Records.Device.FileName + ".0";
+        (string records, string copy) = (
+            Path.Combine(options.DataDirectory, "records"),
+            Path.Combine(options.DataDirectory, "copy")
+        );
+        await store.DisposeAsync();
+        CheckpointDirectory.CopyAtRest(records, copy);
+        using (FileStream healed = new(file, FileMode.Open) { Position = 5000 })
+        {
+            await healed.WriteAsync(new byte[6]);
+        }
+
+        store = await LoomStore.OpenAsync(options);
+        Revision before = await store.PutAsync("before", "1");
+        await store.TransactAsync(
+            new([new(KeyRange.Single(Key), CompareTarget.Value, CompareResult.NotEqual)], [Other], [])
+        );
+        await store.DisposeAsync();
+        Directory.Delete(records, recursive: true);
+        Directory.Move(copy, records);
+
+        store = await LoomStore.OpenAsync(options);
+        await Wait.UntilAsync(() => store.Status.Raft.ApplyLacksData);
+        await store.DisposeAsync();
+
+        LoomSurvivor[] found = [LoomRecovery.Examine(options.DataDirectory)];
+        Assert.That(LoomRecoveryPlan.Of(found).Best, Is.Null);
+        LoomRecoveryPlan plan = LoomRecoveryPlan.Of(found, acceptRisk: "the doctor has advised it");
+        Assert.That((plan.MayLose, plan.Best!.Revision), Is.EqualTo((true, before.Number)));
+        string old = options.DataDirectory;
+        options.DataDirectory += "-new";
+        _ = await LoomRecovery.RecoverAsync(plan, old + ".backup", options);
+        Directory.Delete(old, recursive: true);
+        File.Delete(old + ".backup");
+        store = await LoomStore.OpenAsync(options);
+        Assert.That(await store.GetAsync<string>("before"), Is.EqualTo("1"));
+        await store.PutAsync(Key, "new"u8.ToArray());
+    }
+
     [Test]
     public void A_member_whose_record_store_has_failed_stops_though_nothing_is_written()
     {

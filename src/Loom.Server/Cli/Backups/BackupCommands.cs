@@ -63,7 +63,7 @@ internal static class BackupCommands
         BackupKeyOption key = new(command);
         return common.SetLocalAction(command, async (parsed, session) =>
         {
-            string name = await LocalFiles.RunAsync(() =>
+            (string name, string? doubt) = await LocalFiles.RunAsync(() =>
                 BackupPlace.Newest(NotEmpty(parsed, path), key.Load(parsed, session), session.CancellationToken)
             );
             using BackupInput input = await BackupInput.OpenAsync(name, session);
@@ -72,6 +72,11 @@ internal static class BackupCommands
             );
             BackupText.Write(session.Data, report with { Path = name });
             session.Note("note: the test restore has passed, and nothing was written");
+            if (doubt is not null)
+            {
+                session.Note($"warning: {doubt}");
+            }
+
             return BackupText.WarnOfLostValues(report, session);
         });
     }

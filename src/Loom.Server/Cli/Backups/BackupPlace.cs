@@ -23,15 +23,20 @@ internal static class BackupPlace
         );
 
     /// <summary>The newest backup, if the text names a folder or a prefix. Else the text.</summary>
-    public static string Newest(string text, LoomBackupKeys? keys, CancellationToken cancellationToken)
+    public static (string Path, string? Doubt) Newest(
+        string text,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    )
     {
         if (IsUrl(text) ? IsObject(text, cancellationToken) : !Directory.Exists(text))
         {
-            return text;
+            return (text, null);
         }
 
-        return BackupListing.Newest(BackupListing.Of(OfMany(text), keys, cancellationToken)) is { } newest
-            ? newest.Path
+        List<LoomBackupFile> files = BackupListing.Of(OfMany(text), keys, cancellationToken);
+        return BackupListing.Newest(files) is { } newest
+            ? (newest.Path, BackupListing.Doubt(files, newest))
             : throw CommandException.Failure(
                 $"{text} holds no backup",
                 $"name the {(IsUrl(text) ? "--backup-url" : "--backup-dir")} of a member"

@@ -104,7 +104,13 @@ internal static class RestoreCommand
             List<LoomBackupFile> beside = BackupListing.Beside(input.Storage, input.Name, session.CancellationToken);
             if (
                 report.Revision != report.Backup.Revision
-                && EarlierBackups.From(report.Revision.Number, beside, options) is { } later
+                && EarlierBackups.From(
+                    (report.Backup.ClusterId, report.Backup.Revision.Number),
+                    report.Revision.Number,
+                    beside,
+                    options
+                )
+                    is { } later
             )
             {
                 session.Note(

@@ -45,13 +45,28 @@ internal static class EarlierBackups
     }
 
     /// <summary>
-    /// The backup that shows that a later cluster has used the revisions from this one on; null: there is none. A restore
-    /// would repeat them, and with them the fencing tokens of locks.
+    /// The backup that shows that a later cluster may have used the revisions from the first one on; null: there is none.
+    /// A restore would repeat them, and with them the fencing tokens of locks. A cluster goes on after its last backup.
     /// </summary>
-    public static LoomBackupFile? From(long revision, IEnumerable<LoomBackupFile> files, LoomOptions options) =>
-        files
-            .Where(file => file.Revision?.Number >= revision && !IsIgnored(file, options))
+    /// <param name="restored">The cluster and the revision of the backup that is restored.</param>
+    /// <param name="first">The first revision of the new cluster.</param>
+    /// <param name="files">The backups that are known.</param>
+    /// <param name="options">They may name clusters that do not count.</param>
+    public static LoomBackupFile? From(
+        (ulong Cluster, long Revision) restored,
+        long first,
+        IEnumerable<LoomBackupFile> files,
+        LoomOptions options
+    )
+    {
+        long near = Math.Max(restored.Revision + 1, first - (LoomBackup.DefaultRevisionBump / 2));
+        return files
+            .Where(file =>
+                file.Revision?.Number >= (file.ClusterId == restored.Cluster ? first : near)
+                && !IsIgnored(file, options)
+            )
             .MaxBy(file => file.Revision?.Number);
+    }
 
     /// <summary>As a shell takes it: a URL may have parameters.</summary>
     public static string Argument(LoomBackupFile file) =>
@@ -76,6 +91,7 @@ internal static class EarlierBackups
         string key = string.IsNullOrEmpty(options.BackupKeyFile) ? "" : $" --backup-key-file {options.BackupKeyFile}";
         string ids = string.Join(',', others.Select(file => file.ClusterId).Distinct().Order().Select(id => $"{id:x}"));
         return $"{storage.Location} holds backups of the cluster {newest.ClusterId:x}. The newest has {newest.Keys} keys. "
+            + (BackupListing.Doubt(others, newest) is { } doubt ? $"{doubt}. " : "")
             + $"To restore it (LoomOptions.RestoreFrom), start each voter with --restore-from {Argument(newest)} and without data. "
             + $"An observer that still runs may have newer data: restore what loom backup save FILE --endpoints OBSERVER{key} gives instead. "
             + $"To go on without that data (LoomOptions.IgnoreBackupsOf), add --ignore-backups-of {ids} to this member";

@@ -61,7 +61,8 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
 
     private void DeleteOld(BackupName taken, CancellationToken cancellationToken)
     {
-        List<BackupName> all = List(cancellationToken);
+        // A higher revision is of a history that the cluster has lost. It may be the last copy, and must push no backup out.
+        List<BackupName> all = List(cancellationToken).FindAll(name => name.Revision <= taken.Revision);
         IEnumerable<BackupName> daily = all.DistinctBy(name => name.Time.UtcDateTime.Date).Take(options.BackupKeepDays);
 
         // After all keys were deleted by mistake, empty backups must not push the last full one out.

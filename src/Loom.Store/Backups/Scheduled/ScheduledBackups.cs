@@ -157,7 +157,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     private BackupName? Recall(OwnBackups own, CancellationToken stop)
     {
         DateTimeOffset now = time.GetUtcNow();
-        BackupName? last = own.List(stop).Find(name => name.Time <= now);
+        BackupName? last = own.List(stop).Where(name => name.Time <= now).MaxBy(name => name.Time);
         Volatile.Write(ref lastSuccess, last?.Time.ToUnixTimeSeconds() ?? 0);
         return newest = last;
     }
