@@ -92,7 +92,7 @@ internal sealed class CheckpointInspector(string path, ulong cluster, MemberId m
         );
         List<RecordKey> stubs = [];
         List<RecordKey> damaged = [.. load.FindDamaged(load.Extent.Begin, stubs), .. stubs];
-        IKeyIndex index = rebuilt!.Index;
+        KeyIndex index = rebuilt!.Index;
         List<LostRecord> needed = [];
         foreach ((RecordKey stored, byte[] stub) in load.Describe(damaged))
         {
