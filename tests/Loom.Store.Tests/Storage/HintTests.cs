@@ -1,6 +1,5 @@
 using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Mvcc;
 using Loom.Store.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -150,7 +149,7 @@ internal sealed class HintTests
     }
 
     /// <summary>So much that the first three files have left the memory. All have their hints.</summary>
-    private List<string> Fill(CheckpointDirectory live)
+    private static List<string> Fill(CheckpointDirectory live)
     {
         live.Overwrite(Keys, 1, ValueBytes);
         Assert.That(() => live.Records.Scrub.Hinted == live.Records.SizeBytes, Is.True.After(60_000, 5));

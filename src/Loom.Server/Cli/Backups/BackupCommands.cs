@@ -30,7 +30,7 @@ internal static class BackupCommands
         );
         return common.SetLocalAction(command, async (parsed, session) =>
         {
-            IReadOnlyList<LoomBackupFile> files = await LocalFiles.RunAsync(() =>
+            List<LoomBackupFile> files = await LocalFiles.RunAsync(() =>
                 BackupListing.Of(
                     BackupPlace.OfMany(NotEmpty(parsed, folder)),
                     key.Load(parsed, session),
