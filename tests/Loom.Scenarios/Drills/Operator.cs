@@ -143,6 +143,12 @@ internal sealed partial class Operator(Site site)
 
     private async Task ReadKeptAsync(Finding finding, string file)
     {
+        if (!File.Exists(file))
+        {
+            // The members hear of a deleted file with the observer's next ping.
+            return;
+        }
+
         string copy = Path.Combine(cluster.Root, Path.GetFileNameWithoutExtension(file));
         _ = await RequireAsync([
             .. RestoreOfCopy()
