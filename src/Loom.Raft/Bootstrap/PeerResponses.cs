@@ -83,7 +83,8 @@ internal sealed class PeerResponses(
             joining is not null
             || (response.Verdict == HelloVerdict.Unpinned && IsEmptiedHere(response.Self))
             || (response.Verdict == HelloVerdict.Removed && !KnowsBetter(response.Self))
-            || IsWrongGuess(peer, response);
+            || IsWrongGuess(peer, response)
+            || IsFormerId(peer, response);
         NoteProblem(peer, isExpected ? null : refusal);
         return response with { Reason = joining ?? refusal.ToString(), IsTold = joining is null };
     }
@@ -109,6 +110,16 @@ internal sealed class PeerResponses(
     /// <summary>Another member has the address by now. That is no trouble of the one that was looked for there.</summary>
     private static bool IsWrongGuess(MemberId peer, HelloResponse response) =>
         response.IsGuess && response.Self.From != peer;
+
+    /// <summary>
+    /// A formed member has named this voter (<see cref="VoterAddresses"/>), whose directory was replaced since. No flag is
+    /// wrong, and that text would hide the advice for a lost majority.
+    /// </summary>
+    private bool IsFormerId(MemberId peer, HelloResponse response) =>
+        !cluster.IsFormed
+        && response.Verdict == HelloVerdict.WrongMember
+        && cluster.Find(peer) is null
+        && response.Self.TokenHash == cluster.TokenHash;
 
     private string NameOf(MemberId peer, HelloResponse response) =>
         cluster.Current.Find(peer)?.Label ?? response.Self.Name;

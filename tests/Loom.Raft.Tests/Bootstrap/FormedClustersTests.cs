@@ -98,6 +98,29 @@ public sealed class FormedClustersTests
     }
 
     [Test]
+    public void A_voter_that_had_joined_under_a_new_id_does_not_hide_the_advice_for_a_lost_majority()
+    {
+        InitialMember[] list = [.. Old, Voter("spare", 4) with { Role = MemberRole.Standby }];
+        FormingMember[] members = Serving(list, origin: 0);
+        (FormingMember east, FormingMember west, FormingMember spare) = (members[0], members[1], members[3]);
+        MemberId rejoined = new(ulong.MaxValue);
+        IEnumerable<Member> later = spare.Formed!.Members.Select(m => m.Id == east.Id ? m with { Id = rejoined } : m);
+        spare.Adopt(5, spare.Formed with { Members = [.. later.OrderBy(m => m.Id)] });
+        spare.Formation.Report(MemberId.None, 100);
+        foreach (FormingMember voter in members[..3])
+        {
+            voter.Empty(voter.Incarnation + 100);
+            _ = voter.Dial(spare);
+        }
+        FormingMember.Meet(members);
+
+        Assert.That(west.Formation.Targets.Select(target => target.Id), Does.Contain(rejoined));
+        PeerHello hello = west.Formation.Hello(rejoined, ChannelKind.Control);
+        _ = west.Formation.OnResponse(rejoined, east.Formation.Validate(hello, out _));
+        Assert.That(west.Formation.Problem, Does.Contain("loom recover on the directory of spare"));
+    }
+
+    [Test]
     public void Voters_that_form_with_standbys_wait_for_one_that_is_down_or_damaged()
     {
         InitialMember[] list = [.. Old, Voter("spare", 4) with { Role = MemberRole.Standby }];
