@@ -62,7 +62,7 @@ internal static class LoomStoreFactory
                 Log(copy)
             );
         raft.BeforeNewHistory = histories is null ? null : histories.BeforeNewHistoryAsync;
-        raft.LacksData = () => machine.Records.Repair is { LacksCopies: true };
+        raft.LacksData = () => machine.Records is IStoredRecords { Repair.LacksCopies: true };
         raft.KeptCopy = () => histories?.Kept?.Path;
         EventKeeper? events = null;
         try

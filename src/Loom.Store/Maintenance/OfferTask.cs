@@ -1,6 +1,5 @@
 using Loom.Raft;
 using Loom.Store.Apply;
-using Loom.Store.Replica;
 
 namespace Loom.Store.Maintenance;
 

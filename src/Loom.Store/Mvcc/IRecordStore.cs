@@ -39,10 +39,7 @@ internal interface IRecordReads
 internal interface IRecordStore : IRecordReads, IDisposable
 {
     /// <summary>What it has repaired, and what it cannot (S9).</summary>
-    DamageReport Damage => Repair?.Report ?? DamageReport.None;
-
-    /// <summary>Null: its records cannot be damaged.</summary>
-    Repair.RecordRepair? Repair => null;
+    DamageReport Damage => DamageReport.None;
 
     /// <summary>Appends a record. Reads see it at once. The writer publishes the revision afterwards.</summary>
     void Append(RecordKey key, ReadOnlySpan<byte> record);

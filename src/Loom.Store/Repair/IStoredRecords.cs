@@ -5,6 +5,8 @@ namespace Loom.Store.Repair;
 /// <summary>A store of records as its repair sees it: what is stored under each key, be it a record, a head or a piece.</summary>
 internal interface IStoredRecords
 {
+    RecordRepair Repair { get; }
+
     /// <summary>Any thread; it may wait for the disk. It repairs nothing. False: damaged, a stub, or not there.</summary>
     bool TryReadIntact(RecordKey at, out ReadOnlyMemory<byte> stored);
 

@@ -105,7 +105,7 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 
     public DamageReport Damage => repair.Report;
 
-    RecordRepair IRecordStore.Repair => repair;
+    RecordRepair IStoredRecords.Repair => repair;
 
     /// <inheritdoc/>
     /// <remarks>Files that the checkpoint before still needs count until they are deleted.</remarks>

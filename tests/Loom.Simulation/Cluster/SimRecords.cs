@@ -32,6 +32,8 @@ internal sealed class SimRecords : IRecordStore, IStoredRecords
 
     public DamageReport Damage => repair.Report;
 
+    RecordRepair IStoredRecords.Repair => repair;
+
     public long SizeBytes => stored.SizeBytes;
 
     private SimCluster Cluster => member.Cluster;

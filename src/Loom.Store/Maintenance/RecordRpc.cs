@@ -3,7 +3,7 @@ using Loom.Store.Apply;
 using Loom.Store.Model;
 using Loom.Store.Repair;
 
-namespace Loom.Store.Replica;
+namespace Loom.Store.Maintenance;
 
 /// <summary>Both ends of the RPC by which members repair each other's records (S9).</summary>
 internal static class RecordRpc
@@ -21,7 +21,7 @@ internal static class RecordRpc
         );
         _ = rpc.Handle(
             RecordCopies.OfferTopic,
-            (offer, _) => new(machine.Records.Repair is { } repair ? RecordCopies.TakeOffer(repair, offer) : []),
+            (offer, _) => new(machine.Records is IStoredRecords own ? RecordCopies.TakeOffer(own.Repair, offer) : []),
             isForObservers: true
         );
     }
