@@ -124,7 +124,7 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         return new Refusal(
             HelloVerdict.OriginDiffers,
             formed || theirs.ClusterId != 0
-                ? $"{difference}. The cluster of {serving} has formed, and may have newer data. For {restored} to join it, empty the directory of {restored}, and start it without --restore-from. Only if that cluster is lost for good, stop {serving}, and restore all members from the same file"
+                ? $"{difference}. The cluster of {serving} has formed, and may have newer data. For {restored} to join it, empty the directory of {restored}, and start it without --restore-from (LoomOptions.RestoreFrom). Only if that cluster is lost for good, stop {serving}, and restore all members from the same file"
                 : $"{difference}; restore all members of one cluster from the same file, with the same options"
         );
     }

@@ -111,7 +111,7 @@ internal static class BackupFile
             {
                 throw head.StartsWith(BackupArchive.MagicBytes)
                     ? Refused(
-                        "The backup is not encrypted, so no key proves who made it. If you trust it, leave the key file out of loom backup restore (LoomBackup.Restore). Then start the member with its key, and without --restore-from."
+                        "The backup is not encrypted, so no key proves who made it. If you trust it, leave the key file out of loom backup restore (LoomBackup.Restore). Then start the member with its key, and without --restore-from (LoomOptions.RestoreFrom)."
                     )
                     : BackupArchive.Damaged(0, "it does not begin as an encrypted backup of Loom does");
             }

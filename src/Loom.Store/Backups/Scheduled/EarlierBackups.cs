@@ -88,12 +88,15 @@ internal static class EarlierBackups
             return null;
         }
 
-        string key = string.IsNullOrEmpty(options.BackupKeyFile) ? "" : $" --backup-key-file {options.BackupKeyFile}";
+        string key = string.IsNullOrEmpty(options.BackupKeyFile)
+            ? ""
+            : $"Give that command this member's key (LoomOptions.BackupKeyFile): --backup-key-file {options.BackupKeyFile}. ";
         string ids = string.Join(',', others.Select(file => file.ClusterId).Distinct().Order().Select(id => $"{id:x}"));
         return $"{storage.Location} holds backups of the cluster {newest.ClusterId:x}. The newest has {newest.Keys} keys. "
             + (BackupListing.Doubt(others, newest) is { } doubt ? $"{doubt}. " : "")
             + $"To restore it (LoomOptions.RestoreFrom), start each voter with --restore-from {Argument(newest)} and without data. "
-            + $"An observer that still runs may have newer data: restore what loom backup save FILE --endpoints OBSERVER{key} gives instead. "
+            + "An observer that still runs may have newer data: restore what loom backup save FILE --endpoints OBSERVER gives instead. "
+            + key
             + $"To go on without that data (LoomOptions.IgnoreBackupsOf), add --ignore-backups-of {ids} to this member";
     }
 }
