@@ -201,13 +201,15 @@ internal sealed class AuthRestartTests
         await using LoomStore live = await LoomStore.OpenAsync(options);
         await FillAsync(live);
         LoomIdentity ended = LoomIdentity.OfToken((await live.Auth.AuthenticateAsync("ann", Password)).Text);
+
+        // Each look renews the token. So the pause exceeds its time to live, the clocks' margin and one sweep.
         Assert.That(
             async () => await live.As(ended).GetAsync(B("a/1"), ReadConsistency.Local),
             Throws
                 .InstanceOf<LoomException>()
                 .With.Property("Code")
                 .EqualTo(LoomErrorCode.InvalidToken)
-                .After(60_000, 12_000)
+                .After(60_000, 15_000)
         );
         LoomIdentity alive = LoomIdentity.OfToken((await live.Auth.AuthenticateAsync("ann", Password)).Text);
         CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
