@@ -5,7 +5,7 @@
 First one bit flips in a running member, and a client reads that key there. Printed are all bytes on the network meanwhile.
 Then 1,000 bits flip in different records of the three members. No client reads until their scrubs have repaired them all.
 Exit status: 0 every value is intact on every member, 1 otherwise."""
-import glob, mmap, random, re, subprocess, sys, tempfile, time, urllib.request
+import glob, mmap, os, random, re, subprocess, sys, tempfile, time, urllib.request
 import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb, rpc_pb2_grpc as stubs
 
@@ -41,7 +41,7 @@ def stop(nodes):
 
 def flip(directory, numbers):
     """A record has its key right before its value."""
-    for path in glob.glob(f"{directory}/records/g-*/hlog.log.*"):
+    for path in filter(os.path.getsize, glob.glob(f"{directory}/records/g-*/hlog.log.*")):
         with open(path, "r+b") as file, mmap.mmap(file.fileno(), 0) as content:
             for at in [found.end() for found in re.finditer(rb"key/(\d{5})", content) if int(found[1]) in numbers]: content[at + 50_000] ^= 1
 
