@@ -43,6 +43,11 @@ internal static class Readiness
             return alone;
         }
 
+        if (raft.IsCutOff)
+        {
+            return raft.Problem ?? NoLeader;
+        }
+
         if (ReadRefusal(store) is { } unread)
         {
             return raft.Problem ?? unread;

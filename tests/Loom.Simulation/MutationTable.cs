@@ -86,14 +86,17 @@ internal static partial class MutationTable
     }
 
     /// <summary>
-    /// Searches the first catching seed of each mutation (all of them, or those whose name contains a text) and prints
+    /// Searches the first catching seed of each mutation (all of them, or those whose name contains one of some texts) and prints
     /// the table.
     /// </summary>
     public static int Search(string? only, int threads, ulong seeds, ulong from, ulong step)
     {
         string[] names =
         [
-            .. InSources().Where(n => only is null || n.Contains(only, StringComparison.OrdinalIgnoreCase)),
+            .. InSources()
+                .Where(n =>
+                    only is null || only.Split(',').Any(text => n.Contains(text, StringComparison.OrdinalIgnoreCase))
+                ),
         ];
         Dictionary<string, MutationLine> known = Read().Where(l => l.Seed is null).ToDictionary(l => l.Name);
         MutationLine?[] found = new MutationLine?[names.Length];
@@ -146,6 +149,7 @@ internal static partial class MutationTable
         mutation.StartsWith('O') ? Swarm.FirstWithObservers
         : mutation.StartsWith("S9-", StringComparison.Ordinal) || mutation.StartsWith("L11-", StringComparison.Ordinal)
             ? Swarm.FirstWithDamagedRecords
+        : mutation is "E2-false-alarms-forgotten" ? Swarm.FirstWithWrongDetectors
         : mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
         : mutation.StartsWith("E13-", StringComparison.Ordinal) ? Swarm.FirstWithGoalChanges
         : mutation.StartsWith("E9-", StringComparison.Ordinal)

@@ -8,7 +8,7 @@ namespace Loom.Simulation;
 
 /// <summary>
 /// The long runs. <c>--seeds N [--from S] [--step D] [--threads T] [--emit-hash]</c>, <c>--seed S [--verbose] [--mutation
-/// NAME]</c>, <c>--seed S --observers N</c>, <c>--mutations [--only TEXT] [--limit SEEDS] [--from S] [--step D] [--threads T]</c>.
+/// NAME]</c>, <c>--seed S --observers N</c>, <c>--mutations [--only TEXT,…] [--limit SEEDS] [--from S] [--step D] [--threads T]</c>.
 /// </summary>
 internal static class Program
 {
@@ -54,7 +54,7 @@ internal static class Program
         }
 
         Console.Error.WriteLine(
-            "usage: --seeds N [--from S] [--step D] [--threads T] [--emit-hash] | --seed S [--verbose] [--mutation NAME] | --seed S --observers N | --mutations [--only TEXT] [--limit SEEDS] [--from S] [--step D] [--threads T]"
+            "usage: --seeds N [--from S] [--step D] [--threads T] [--emit-hash] | --seed S [--verbose] [--mutation NAME] | --seed S --observers N | --mutations [--only TEXT,…] [--limit SEEDS] [--from S] [--step D] [--threads T]"
         );
         return 2;
     }
@@ -168,6 +168,7 @@ internal static class Program
             committed by a counter       {reports.Sum(r => r.Counted)} in {reports.Count(r => r.Counted > 0)} seeds
             crashes                      {total.Crashes} (power {total.PowerCuts}, inside of a file operation {total.CrashesInside})
             partitions, pauses           {total.Partitions}, {total.Pauses}
+            false suspicions             {total.FalseSuspicions}
             flush errors, empty disks    {total.FlushErrors}, {total.Wiped}
             full disks, pauses           {total.FullDisks}, {total.LogPauses} logs, {total.ApplyPauses} appliers
             damaged logs, old copies     {total.Refused}, {total.OldCopies}

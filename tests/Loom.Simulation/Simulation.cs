@@ -409,7 +409,9 @@ internal sealed class Simulation
 
     private void CheckHistory()
     {
+        // A member may have got its place only after the others were awaited.
         List<SimMember> readers = [.. Present().Where(m => m.IsUp && m.MayVote)];
+        DemandConverged(readers, "the last readers");
         foreach (SimMember member in readers)
         {
             // A final read of everything, which the checks below check like any other.

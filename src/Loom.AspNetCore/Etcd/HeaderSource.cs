@@ -19,7 +19,7 @@ internal sealed class HeaderSource(ILoomReplica store)
 
     public ClientPositions Positions { get; } = new(store);
 
-    /// <summary>A leader is known, now: false as soon as an election begins.</summary>
+    /// <summary>A leader is known, or a failover is under way.</summary>
     public bool HasLeader => Current().HasLeader;
 
     /// <summary>No leader was heard for three election timeouts (N5).</summary>
@@ -74,7 +74,7 @@ internal sealed class HeaderSource(ILoomReplica store)
             status.ClusterId,
             status.MemberId.Value,
             (ulong)status.Term,
-            status.Leader.Value != 0 && !status.NoQuorum,
+            status.ExpectsLeader,
             status.NoQuorum
         );
         Volatile.Write(ref cached, fresh);

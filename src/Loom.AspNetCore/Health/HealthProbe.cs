@@ -33,7 +33,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
 
     public string? Failure => Status?.Raft.Failure;
 
-    public bool HasLeader => Status?.Raft is { Leader.IsNone: false, NoQuorum: false };
+    public bool HasLeader => Status?.Raft.ExpectsLeader == true;
 
     public bool IsLearner => Status?.Raft.Role == NodeRole.Learner;
 

@@ -18,6 +18,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private static readonly TimeSpan LongestHomePause = TimeSpan.FromSeconds(30);
 
     private readonly ServerList known = new(settings);
+    private readonly PingTimeout pings = new();
     private readonly CancellationTokenSource closed = new();
     private readonly Lock gate = new();
     private volatile ServerConnection? current;
@@ -210,7 +211,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         server.FollowDate(OnDate);
         (failure, current) = (null, server);
         ancestry = server.Hello.Ancestry.IsEmpty ? ancestry : server.Hello.Ancestry;
-        server.Follow(OnHealthChanged, closed.Token);
+        server.Follow(OnHealthChanged, settings.IsForCommand ? null : pings, closed.Token);
         old?.Leave();
         Announce();
         settings.Log.LogInformation(

@@ -18,15 +18,17 @@ namespace Loom.Client.Connections;
 internal sealed class ServerConnection : IDisposable
 {
     private const int PingAfterTicks = 2;
-    private const int SilentAfterTicks = 7;
+
+    // A watch waits all the time. Its pings must not become a load.
+    private const int PingStreamsAfterTicks = 5;
 
     // An idle client, and a busy one, still learn of new members and of a lost leader.
-    private const int RefreshAfterTicks = 25;
+    private const int RefreshAfterTicks = 50;
 
     // A ping waits behind a large request. The server gets time to receive that at 256 KiB a second.
-    private const int UploadBytesPerTick = 50 * 1024;
+    private const int UploadBytesPerTick = 25 * 1024;
 
-    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly GrpcChannel channel;
     private readonly Lock gate = new();
@@ -38,7 +40,11 @@ internal sealed class ServerConnection : IDisposable
     private CancellationTokenRegistration closing;
     private volatile ServerHealth health;
     private volatile bool wasHeard;
+    private PingTimeout? timeout;
+    private long roundTrip;
+    private long slowestPing;
     private int waiting;
+    private int calls;
     private int finishing;
     private long uploadBytes;
     private int silentTicks;
@@ -107,10 +113,11 @@ internal sealed class ServerConnection : IDisposable
 
     /// <summary>Begins to follow the health.</summary>
     /// <param name="onChange">Is called on any thread, and must only signal.</param>
+    /// <param name="pings">Null: the server gets the longest time for each ping.</param>
     /// <param name="closed">Closes this connection at the latest.</param>
-    public void Follow(Action onChange, CancellationToken closed)
+    public void Follow(Action onChange, PingTimeout? pings, CancellationToken closed)
     {
-        changed = onChange;
+        (changed, timeout) = (onChange, pings);
         timer = new Timer(_ => Tick(), null, TickInterval, TickInterval);
         closing = closed.UnsafeRegister(_ => Dispose(), null);
     }
@@ -119,10 +126,15 @@ internal sealed class ServerConnection : IDisposable
     public void FollowDate(Action<DateSample> onDate) => (dated = onDate)(date);
 
     /// <summary>A caller waits for this server, until it disposes of the result.</summary>
-    /// <param name="requestBytes">The size of the request.</param>
+    /// <param name="requestBytes">The size of a unary request. Null: the caller reads a stream.</param>
     /// <param name="mustFinish">The call cannot be repeated elsewhere, so it may go on while the server responds.</param>
-    public Waiter Wait(int requestBytes = 0, bool mustFinish = false) =>
-        new(this, requestBytes < UploadBytesPerTick ? 0 : requestBytes, mustFinish ? 1 : 0);
+    public Waiter Wait(int? requestBytes = null, bool mustFinish = false) =>
+        new(
+            this,
+            requestBytes >= UploadBytesPerTick ? requestBytes.Value : 0,
+            mustFinish ? 1 : 0,
+            requestBytes is null ? 0 : 1
+        );
 
     /// <summary>A call has failed here. A ping tells whether the server is the reason.</summary>
     public void Check()
@@ -180,6 +192,7 @@ internal sealed class ServerConnection : IDisposable
                 ? DateTime.UnixEpoch.Ticks + (hello.DateMicros * TimeSpan.TicksPerMicrosecond)
                 : 0;
             date = new DateSample(ticks, askedAt, MonotonicClock.Nanoseconds);
+            roundTrip = MonotonicClock.Nanoseconds - askedAt;
             return hello;
         }
         catch (RpcException failure) when (MayBeEtcd && failure.StatusCode == StatusCode.Unimplemented)
@@ -210,6 +223,8 @@ internal sealed class ServerConnection : IDisposable
             return;
         }
 
+        // The greeting does not count: it has also made the connection.
+        Volatile.Write(ref slowestPing, Math.Max(roundTrip, slowestPing / 2));
         dated?.Invoke(date);
         (Hello, Members) = (hello, hello.Ready ? hello.Members : Members);
         Change(now =>
@@ -228,12 +243,13 @@ internal sealed class ServerConnection : IDisposable
             bool isAwaited = Volatile.Read(ref waiting) > 0;
             silentTicks = wasHeard || (!isAwaited && ping.IsCompleted) ? 0 : silentTicks + 1;
             wasHeard = false;
-            if (silentTicks >= PingAfterTicks || ++ticksSincePing >= RefreshAfterTicks)
+            int pingAfter = Volatile.Read(ref calls) > 0 ? PingAfterTicks : PingStreamsAfterTicks;
+            if (++ticksSincePing >= RefreshAfterTicks || silentTicks >= pingAfter)
             {
                 Check();
             }
 
-            isSilent = silentTicks >= SilentAfterTicks + (Volatile.Read(ref uploadBytes) / UploadBytesPerTick);
+            isSilent = silentTicks > 0 && IsPingOverdue();
             isDone = Left.IsCancellationRequested && (isSilent || !isAwaited);
         }
 
@@ -246,6 +262,23 @@ internal sealed class ServerConnection : IDisposable
             // The response to the ping ends this state.
             Change(now => ping.IsCompleted ? now : ServerHealth.Silent);
         }
+    }
+
+    /// <summary>A call that cannot be repeated elsewhere gets the longest time.</summary>
+    private bool IsPingOverdue()
+    {
+        TimeSpan limit =
+            timeout is null || Volatile.Read(ref finishing) > 0
+                ? PingTimeout.Longest
+                : timeout.For(TimeSpan.FromTicks(Volatile.Read(ref slowestPing) / 100));
+        long waited = Math.Min(silentTicks, ticksSincePing) - (Volatile.Read(ref uploadBytes) / UploadBytesPerTick);
+        bool isOverdue = !ping.IsCompleted && waited * TickInterval.Ticks >= limit.Ticks;
+        if (isOverdue && health > ServerHealth.Silent)
+        {
+            timeout?.Expired(limit);
+        }
+
+        return isOverdue;
     }
 
     private void Change(Func<ServerHealth, ServerHealth> next)
@@ -270,10 +303,12 @@ internal sealed class ServerConnection : IDisposable
         private readonly ServerConnection connection;
         private readonly int bytes;
         private readonly int finishing;
+        private readonly int calls;
 
-        public Waiter(ServerConnection connection, int bytes, int finishing)
+        public Waiter(ServerConnection connection, int bytes, int finishing, int calls)
         {
-            (this.connection, this.bytes, this.finishing) = (connection, bytes, finishing);
+            (this.connection, this.bytes, this.finishing, this.calls) = (connection, bytes, finishing, calls);
+            Interlocked.Add(ref connection.calls, calls);
             Interlocked.Add(ref connection.finishing, finishing);
             Interlocked.Increment(ref connection.waiting);
             Interlocked.Add(ref connection.uploadBytes, bytes);
@@ -284,6 +319,7 @@ internal sealed class ServerConnection : IDisposable
             Interlocked.Add(ref connection.uploadBytes, -bytes);
             Interlocked.Decrement(ref connection.waiting);
             Interlocked.Add(ref connection.finishing, -finishing);
+            Interlocked.Add(ref connection.calls, -calls);
         }
     }
 }

@@ -10,9 +10,9 @@ public sealed class JobWorkerOptions
 
     /// <summary>
     /// How long a worker that cannot be heard keeps its jobs. The worker renews its lease three times as often, so this
-    /// does not limit how long a job may run. Default 8 s; whole seconds, at least one and a half election timeouts.
+    /// does not limit how long a job may run. Default 4 s; whole seconds, at least one and a half election timeouts.
     /// </summary>
-    public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(8);
+    public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(4);
 
     /// <summary>
     /// The kinds of job that this worker claims. The empty text stands for jobs without a kind. Default null: all jobs.

@@ -5,19 +5,28 @@ namespace Loom.Raft.Consensus;
 /// <summary>
 /// Asks for pre-votes, then for votes, and counts them over the positions of the configuration in force.
 /// </summary>
-internal sealed class Candidate(CoreState state)
+internal sealed class Candidate(CoreState state, Follower follower)
 {
     private const long Granted = 1;
     private const long Open = 0;
     private const long Refused = -1;
 
+    /// <summary>The newest request of each other voter for a pre-vote.</summary>
+    private readonly List<(Message Request, long At)> rivals = [];
+    private readonly List<Message> grants = [];
     private long[] votes = [];
 
     /// <summary>
-    /// Another voter has granted the request. For a vote, this proves that the candidate's own vote is on disk: the
-    /// request left only after the flush (L8).
+    /// The responses of the other voters that have granted the request. A vote proves that the candidate's own is on disk:
+    /// the request left only after the flush (L8).
     /// </summary>
-    public bool OthersResponded { get; private set; }
+    public IReadOnlyList<Message> Grants => grants;
+
+    /// <summary>
+    /// Positive: won. Negative: lost. Zero: open. A pre-vote needs a CommitQuorum, a vote the majorities alone (E5).
+    /// </summary>
+    public long Result =>
+        state.Role == RaftRole.PreCandidate ? state.Quorum.Reached(votes) : state.Quorum.Elected(votes);
 
     /// <summary>
     /// Asks whether an election would be won (E2). The term does not change, and no member is disturbed.
@@ -26,6 +35,7 @@ internal sealed class Candidate(CoreState state)
     {
         Begin();
         Ask(MessageKind.PreVote, state.Term + 1, transfer: false);
+        rivals.ForEach(rival => CountRequest(rival.Request));
     }
 
     /// <summary>Asks for votes in the new term, which is saved with the own vote.</summary>
@@ -35,27 +45,86 @@ internal sealed class Candidate(CoreState state)
         Ask(MessageKind.Vote, state.Term, transfer);
     }
 
+    /// <summary>Another voter asks for pre-votes, in any role of this one.</summary>
+    public void OnRival(Message request)
+    {
+        _ = rivals.RemoveAll(rival => rival.Request.From == request.From || !IsCurrent(rival));
+        if (state.Quorum.IsVoter(state.Quorum.PositionOf(request.From)))
+        {
+            rivals.Add((request, state.Now));
+        }
+
+        if (state.Role == RaftRole.PreCandidate)
+        {
+            CountRequest(request);
+        }
+    }
+
     public void OnResponse(Message m)
     {
-        int position = state.Quorum.PositionOf(m.From);
-        if (position >= 0 && position < votes.Length && votes[position] == Open)
+        if (TryCount(m.From, m.Reject ? Refused : Granted) && !m.Reject)
         {
-            votes[position] = m.Reject ? Refused : Granted;
-            OthersResponded |= !m.Reject;
+            grants.Add(m);
         }
     }
 
     /// <summary>
-    /// Positive: won. Negative: lost. Zero: open. A pre-vote needs a CommitQuorum, a vote the majorities alone (E5).
+    /// The voters that should campaign before this one (E3). One whose log is behind cannot get this member's vote, so it
+    /// does not count. But a leader that has stepped down waits for all: it has the longest log, and the worst links.
     /// </summary>
-    public long Result =>
-        state.Role == RaftRole.PreCandidate ? state.Quorum.Reached(votes) : state.Quorum.Elected(votes);
+    public int CountBetterSuccessors()
+    {
+        int better = 0;
+        for (int i = 0; i < state.Quorum.Count; i++)
+        {
+            MemberId id = state.Quorum.Ids[i];
+            bool isBefore =
+                follower.LastLeader == state.Self
+                || ((follower.Predecessors?.Contains(id) ?? id < state.Self) && !IsBehind(id));
+            better += isBefore && state.Quorum.IsVoter(i) && id != state.Self && id != follower.LastLeader ? 1 : 0;
+        }
+
+        return better;
+    }
+
+    private bool IsBehind(MemberId voter) =>
+        rivals.Exists(rival => rival.Request.From == voter && IsCurrent(rival) && Compare(rival.Request) > 0);
+
+    /// <summary>A voter that asks has given up on the leader. So its request says how it would respond, half a round trip sooner.</summary>
+    private void CountRequest(Message request)
+    {
+        if (request.Term == state.Term + 1 && Compare(request) >= 0)
+        {
+            _ = TryCount(request.From, Granted);
+        }
+    }
+
+    /// <summary>Positive: this log is ahead of the rival's.</summary>
+    private int Compare(Message request) =>
+        (state.Log.LastTerm, state.Log.LastIndex).CompareTo((request.LogTerm, request.Index));
+
+    private bool IsCurrent((Message Request, long At) rival) =>
+        rival.Request.Term == state.Term + 1
+        && rival.At >= Math.Max(follower.HeardAt, state.Now - (state.ElectionTimeout / 2));
+
+    private bool TryCount(MemberId voter, long vote)
+    {
+        int position = state.Quorum.PositionOf(voter);
+        if (position < 0 || position >= votes.Length || votes[position] != Open)
+        {
+            return false;
+        }
+
+        votes[position] = vote;
+        return true;
+    }
 
     private void Begin()
     {
         votes = new long[state.Quorum.Count];
         votes[state.Quorum.PositionOf(state.Self)] = Granted;
-        OthersResponded = false;
+        grants.Clear();
+        _ = rivals.RemoveAll(rival => !IsCurrent(rival));
     }
 
     private void Ask(MessageKind kind, long term, bool transfer)

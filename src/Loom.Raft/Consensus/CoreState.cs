@@ -28,6 +28,8 @@ internal sealed class CoreState(
 
     public Output Output { get; } = new();
 
+    public Suspicions Suspicions => field ??= new(this);
+
     /// <summary>Time of the step under way (T1).</summary>
     public long Now { get; set; }
 
@@ -45,6 +47,9 @@ internal sealed class CoreState(
 
     /// <summary><see cref="RaftCore.LacksState"/>.</summary>
     public bool LacksState { get; set; }
+
+    /// <summary><see cref="RaftCore.FlushTime"/>.</summary>
+    public long FlushTime { get; set; }
 
     /// <summary><see cref="RaftCore.Hears"/>.</summary>
     public ulong Hears { get; set; }
@@ -70,7 +75,7 @@ internal sealed class CoreState(
     /// <summary>Before this time the member neither votes nor campaigns, in any term or role (G1).</summary>
     public long PromisedUntil { get; private set; } = long.MinValue;
 
-    /// <summary>Of the configuration in force, ns; 0: there are no read leases.</summary>
+    /// <summary>The longest promise that the configuration in force allows, ns; 0: there are no read leases.</summary>
     public long ReadLeaseDuration => Quorum.Configuration.ReadLeaseDuration.Ticks * 100;
 
     public MemberId Self => Options.Self;
@@ -148,8 +153,8 @@ internal sealed class CoreState(
     /// </summary>
     public void Recover(long commitHint) => Commit = Math.Max(Log.Log.BaseIndex, Math.Min(commitHint, Log.LastIndex));
 
-    /// <summary>Promises to elect no other leader for the duration of a read lease (G1).</summary>
-    public void Promise() => PromisedUntil = Math.Max(PromisedUntil, Now + ReadLeaseDuration);
+    /// <summary>Promises to elect no other leader for so many ns (G1).</summary>
+    public void Promise(long duration) => PromisedUntil = Math.Max(PromisedUntil, Now + duration);
 
     /// <summary>
     /// At the start: the former process may have promised a moment ago (G1). It did so under a configuration of this log.
@@ -169,7 +174,7 @@ internal sealed class CoreState(
             long duration = all[i].Configuration.ReadLeaseDuration.Ticks * 100;
             if (duration > 0 && (i == all.Count - 1 || all[i + 1].Index > Commit))
             {
-                PromisedUntil = Math.Max(PromisedUntil, Now + duration);
+                Promise(duration);
             }
         }
     }

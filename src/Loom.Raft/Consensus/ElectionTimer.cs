@@ -1,85 +1,78 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// When a follower or candidate times out. Normally a random time in (E, 2E] (E3). After its leader's process was
-/// seen to die (E2) it is in a hurry:
-/// the survivors go one after the other, a fraction of a heartbeat apart, and an attempt that failed (the others may
-/// not have seen the death yet, or the vote was split) is repeated after tens of milliseconds, doubling until it is no
-/// faster than the normal way. It is never due while the member's promise lasts (G1).
+/// When a member that does not lead acts next, and whether it helps a candidate until then (E2). It is never due while the
+/// member's promise lasts (G1).
 /// </summary>
 internal sealed class ElectionTimer(CoreState state)
 {
-    private const int NoHurry = -1;
+    private const int MostDoublings = 10;
 
-    private int hurriedAttempts = NoHurry;
+    private long dueAt;
+    private bool isSticky;
+    private int preVotes;
+    private int elections;
 
-    public long Deadline { get; private set; }
+    public long Deadline =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("G1-campaign-despite-promise") ? dueAt :
+#endif
+            Math.Max(dueAt, state.PromisedUntil);
 
     public bool IsDue => state.Now >= Deadline;
 
-    private bool Hurried => hurriedAttempts != NoHurry;
+    /// <summary>The member trusts its leader, or the election in which it has just voted.</summary>
+    public bool IsSticky => isSticky && state.Now < dueAt;
 
-    private long Quarter => Math.Max(1, state.Options.HeartbeatNanoseconds / 4);
+    /// <summary>An election that goes well takes less than this.</summary>
+    public long ElectionTime => 4 * Exchange;
 
-    /// <summary>A leader was heard, or a vote was given: wait in (E, 2E].</summary>
-    public void Restart()
+    /// <summary>The time for a request to a quorum and its responses, with their flushes.</summary>
+    private long Exchange => RoundTrip + state.FlushTime + state.Options.HeartbeatNanoseconds;
+
+    private long RoundTrip =>
+        QuorumRoundTrip.Of(state) is var measured and not QuorumRoundTrip.Unknown
+            ? Math.Min(measured, state.ElectionTimeout / 2)
+            : 0;
+
+    /// <summary>Without a suspicion, the member trusts its leader for the election timeout.</summary>
+    public void HearLeader()
     {
-        hurriedAttempts = NoHurry;
-        Deadline = After(state.ElectionTimeout) + 1 + state.Random.Below(state.ElectionTimeout);
+        preVotes = elections = 0;
+        (dueAt, isSticky) = (state.Now + state.ElectionTimeout + 1, true);
     }
 
-    /// <summary>The leader's process died: the first in rank goes at once, the others give it a head start.</summary>
-    public void Hurry(int rank)
-    {
-        hurriedAttempts = 0;
-        Deadline = After(0) + (rank == 0 ? 0 : (rank * Quarter) + state.Random.Below(Quarter));
-    }
+    /// <summary>A leader may exist that has not called yet. Or this member may not campaign.</summary>
+    public void AwaitLeader() => (dueAt, isSticky) = (state.Now + state.ElectionTimeout + 1, false);
 
-    /// <summary>
-    /// Waiting for responses to pre-votes, which cost nothing: ask again soon, for a sticky voter does not respond.
-    /// </summary>
-    public void AwaitPreVotes()
-    {
-        if (!TryHurryAgain())
-        {
-            Deadline = After(state.ElectionTimeout / 4) + 1 + state.Random.Below((state.ElectionTimeout / 4) + 1);
-        }
-    }
+    /// <summary>The member waits until this time at most.</summary>
+    public void Shorten(long until) => dueAt = Math.Min(dueAt, until);
 
-    /// <summary>Waiting for votes, or beaten: the next try may be a split vote again, so spread it wide (E3).</summary>
+    /// <summary>A sticky voter does not respond to a pre-vote, so the member asks again.</summary>
+    public void AwaitPreVotes() =>
+        (dueAt, isSticky) = (state.Now + Doubled(2 * Exchange, preVotes++, state.ElectionTimeout / 2), false);
+
+    /// <summary>The member has voted, for itself or for another. On slow disks, a later election gets the time that it needs.</summary>
     public void AwaitVotes()
     {
-        if (!TryHurryAgain())
-        {
-            Restart();
-        }
+        preVotes = 0;
+        (dueAt, isSticky) = (state.Now + Doubled(ElectionTime, elections++, 2 * state.ElectionTimeout), true);
     }
 
-    private bool TryHurryAgain()
-    {
-        if (!Hurried)
-        {
-            return false;
-        }
+    /// <summary>The member has its pre-votes, and campaigns at this time.</summary>
+    public void AwaitTurn(long at) => dueAt = at;
 
-        long wait = Quarter << Math.Min(hurriedAttempts, 16);
-        if (wait >= state.ElectionTimeout)
-        {
-            hurriedAttempts = NoHurry;
-            return false;
-        }
+    /// <summary>How long a member leaves to so many better successors (E3).</summary>
+    public long HeadStart(int successors) =>
+        Doubled(
+            successors * (RoundTrip + state.FlushTime + state.Options.HeadStartNanoseconds),
+            elections,
+            state.ElectionTimeout
+        );
 
-        hurriedAttempts++;
-        Deadline = After(wait) + state.Random.Below(wait);
-        return true;
-    }
+    /// <summary>After a failed election the members may disagree on their ranks. Then chance decides.</summary>
+    public long DrawJitter() => elections == 0 ? 0 : state.Random.Below(1 + HeadStart(1));
 
-    /// <summary>The random part comes after this. Otherwise all voters would campaign together when their promises end.</summary>
-    private long After(long wait) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("G1-campaign-despite-promise")
-            ? state.Now + wait
-            :
-#endif
-            Math.Max(state.Now + wait, state.PromisedUntil);
+    private static long Doubled(long wait, int times, long most) =>
+        Math.Min(wait << Math.Min(times, MostDoublings), most);
 }

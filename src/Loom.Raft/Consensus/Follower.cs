@@ -27,15 +27,23 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     /// <inheritdoc cref="leaderFlushed"/>
     public long LeaderHolds => Math.Min(leaderFlushed, state.Commit);
 
-    /// <summary>When the leader was last heard, for stickiness (E2).</summary>
-    public long HeardAt { get; private set; }
+    /// <summary>The leader that was heard last, or this member if it has led since. None at a start.</summary>
+    public MemberId LastLeader { get; private set; }
+
+    /// <summary>When another leader was last heard.</summary>
+    public long HeardAt { get; private set; } = long.MinValue;
+
+    /// <summary>The voters that campaign before this one, as that leader said (<see cref="Successors"/>). Null: it has not.</summary>
+    public VoterBits? Predecessors { get; private set; }
 
     /// <summary>
     /// S4: the leader's log no longer reaches back to this one; a snapshot at this index or above is needed. 0: none.
     /// </summary>
     public long NeededSnapshot { get; private set; }
 
-    public long NextDeadline => Math.Min(timer.Deadline, reads.NextDeadline);
+    public long NextDeadline => Math.Min(Math.Min(timer.Deadline, reads.NextDeadline), LeaderLostAt);
+
+    private long LeaderLostAt => state.Leader.IsNone ? long.MaxValue : HeardAt + state.ElectionTimeout + 1;
 
     public HeldLease ReadLease => lease.Held(verified);
 
@@ -50,9 +58,45 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     /// <summary>The leader is alive.</summary>
     public void HearLeader()
     {
-        HeardAt = state.Now;
-        state.LeaderHeardAt = state.Now;
-        timer.Restart();
+        Predecessors = LastLeader == state.Leader ? Predecessors : null;
+        (LastLeader, HeardAt, state.LeaderHeardAt) = (state.Leader, state.Now, state.Now);
+        timer.HearLeader();
+    }
+
+    /// <summary>E2. A connection that has ended is no silence, so earlier false alarms say nothing about it.</summary>
+    public void SuspectLeader(bool isDisconnected)
+    {
+        timer.Shorten(isDisconnected ? state.Now : HeardAt + state.Suspicions.LeastSilence);
+        state.Suspicions.Raise(isDisconnected ? MemberId.None : state.Leader, HeardAt);
+    }
+
+    /// <summary>The leader has stepped down, or has been silent for the election timeout.</summary>
+    public void LoseLeader()
+    {
+        SetLeader(MemberId.None);
+        if (timer.IsSticky)
+        {
+            timer.Shorten(state.Now);
+        }
+    }
+
+    /// <summary>Reads that wait for the response of another leader are refused, and their caller asks again.</summary>
+    public void SetLeader(MemberId leader)
+    {
+        if (leader != state.Leader)
+        {
+            state.Leader = leader;
+            reads.Refuse(long.MaxValue, state.Output.Reads);
+        }
+    }
+
+    public void Wake()
+    {
+        reads.Refuse(state.Now, state.Output.Reads);
+        if (state.Now >= LeaderLostAt)
+        {
+            LoseLeader();
+        }
     }
 
     public void OnAppend(Message m)
@@ -145,16 +189,29 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     }
 
     /// <summary>This member leads: its own log is what counts.</summary>
-    public void ForgetNeededSnapshot() => NeededSnapshot = 0;
+    public void Lead()
+    {
+        (state.Leader, LastLeader, NeededSnapshot) = (state.Self, state.Self, 0);
+        timer.HearLeader();
+    }
 
     public void OnHeartbeat(Message m)
     {
-        if (m.Promises)
+        if (m.Promise > 0)
         {
-            state.Promise();
+            state.Promise(m.Promise);
         }
 
         HearLeader();
+        if (m.Beat is { } beat)
+        {
+            Predecessors = new VoterBits(state.Quorum.Configuration, beat.Predecessors);
+            if (beat.Silence > 0)
+            {
+                state.Suspicions.Refute(beat.Silence);
+            }
+        }
+
         MissingMembers.Read(state, m);
         leaderFlushed = Math.Max(leaderFlushed, m.RejectHint);
 
@@ -178,7 +235,8 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
                     Reject = state.LacksState,
                     Context = state.Hears,
                     Round = m.Round,
-                    Promises = m.Promises,
+                    Promise = m.Promise,
+                    Beat = m.Beat is null ? null : new Beat(0, state.Suspicions.Timeout, QuorumRoundTrip.Of(state)),
                 }
             );
             lease.Renew(verified);
@@ -223,13 +281,6 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
             state.Output.Reads.Add(new ReadResponse(m.Context, m.Reject ? -1 : m.Index));
         }
     }
-
-    /// <summary>
-    /// The leader changed or is lost: reads that wait for its response are refused, and their caller asks again.
-    /// </summary>
-    public void RefuseReads() => reads.Refuse(long.MaxValue, state.Output.Reads);
-
-    public void RefuseOverdueReads() => reads.Refuse(state.Now, state.Output.Reads);
 
     /// <summary>
     /// True if this log holds the entry before the new ones. <paramref name="skip"/>: how many of them lie at or below

@@ -1,5 +1,6 @@
 using Loom.Raft.Consensus.Membership;
 using Loom.Raft.Consensus.ReadLeases;
+using Loom.Raft.Model;
 
 namespace Loom.Raft.Consensus;
 
@@ -24,6 +25,7 @@ internal sealed class Leader
     private readonly LeaderProposals proposals;
     private readonly ConfigurationChanges changes;
     private readonly MissingMembers missing;
+    private readonly Successors successors;
     private long nextHeartbeat;
     private long committedBefore;
 
@@ -48,6 +50,7 @@ internal sealed class Leader
         proposals = new LeaderProposals(state, log, budget, transfer);
         changes = new ConfigurationChanges(state, log, replicator, transfer, leases);
         missing = new MissingMembers(state);
+        successors = new Successors(state);
     }
 
     public bool Transferring => transfer.IsActive;
@@ -72,6 +75,9 @@ internal sealed class Leader
     public bool NeedsNewTerm =>
         leases is { AreOn: true, AreSuspended: true } && !transfer.IsActive && promises.AreWanted;
 
+    /// <summary>As of the last heartbeat.</summary>
+    public FailoverEstimate? NextFailover { get; private set; }
+
     public ReadOnlySpan<Progress> Members => replicator.Members;
 
     /// <inheritdoc cref="Replicator.Pins"/>
@@ -81,17 +87,20 @@ internal sealed class Leader
     /// The term begins with an entry of its own: only by it can the entries of former terms be known to be committed
     /// (E5, figure 8).
     /// </summary>
-    public void Begin()
+    /// <param name="votes">The responses that have elected this member.</param>
+    public void Begin(IReadOnlyList<Message> votes)
     {
         log.Begin();
         contact.Begin();
         leases.Begin();
         counters.Begin();
-        replicator.Begin();
+        replicator.Begin(votes);
+        successors.Rank(replicator);
         budget.Clear();
         transfer.End();
         changes.Begin();
         missing.Begin();
+        NextFailover = null;
         nextHeartbeat = state.Now + state.Options.HeartbeatNanoseconds;
         committedBefore = state.Commit;
         AppendNoOp(state.Options.LeaderNote);
@@ -142,7 +151,7 @@ internal sealed class Leader
         }
     }
 
-    /// <summary>False: this leader has lost contact with a CommitQuorum, and must step down.</summary>
+    /// <summary>False: this leader must step down. It has lost its quorum (E2), or a successor has better links (E8).</summary>
     public bool Wake()
     {
         if (contact.IsLost())
@@ -163,11 +172,20 @@ internal sealed class Leader
                 promises.Want();
             }
 
+            contact.Sample(nextHeartbeat);
+            if (HasWorseLinks())
+            {
+                return false;
+            }
+
             leases.Check(replicator);
             nextHeartbeat = state.Now + state.Options.HeartbeatNanoseconds;
             missing.Sample();
             state.Missing = missing.Find(replicator.Members);
-            replicator.StartRound(votersOnly: false);
+            successors.Rank(replicator);
+            promises.Measure(replicator.Members, leases);
+            NextFailover = successors.Estimate(leases.AreOn && promises.AreWanted ? promises.Duration : 0);
+            replicator.StartRound(successors);
             replicator.CheckStalled();
             ConfirmRounds();
         }
@@ -176,13 +194,7 @@ internal sealed class Leader
         return true;
     }
 
-    public void Heard(MemberId peer)
-    {
-        if (replicator.Find(peer) is { } member)
-        {
-            member.LastHeard = state.Now;
-        }
-    }
+    public void Heard(MemberId peer) => replicator.Find(peer)?.Heard(state.Now);
 
     public void Flushed() => AdvanceCommit();
 
@@ -195,7 +207,7 @@ internal sealed class Leader
             return;
         }
 
-        member.LastHeard = state.Now;
+        member.Heard(state.Now);
         if (member.AckRound(m.Round))
         {
             ConfirmRounds();
@@ -243,12 +255,13 @@ internal sealed class Leader
             return;
         }
 
-        member.LastHeard = state.Now;
+        member.Heard(state.Now);
         member.LacksState = m.Reject;
         member.Hears = member.Match >= state.Configurations.Index ? m.Context : 0;
-        if (m.Promises)
+        member.Report = m.Beat ?? member.Report;
+        if (m.Promise > 0)
         {
-            promises.OnPromise(m.From, m.Round);
+            promises.OnPromise(m);
         }
 
         long roundTrip = rounds.Age(m.Round, state.Now);
@@ -295,8 +308,19 @@ internal sealed class Leader
         OnLeasesChanged();
     }
 
-    /// <summary>What was in flight to the dead process is gone.</summary>
-    public void PeerDied(MemberId peer) => replicator.Find(peer)?.ProbeAgain();
+    public void Suspect(PeerSuspected suspected)
+    {
+        if (suspected.Peer == state.Self || replicator.Find(suspected.Peer) is not { } member)
+        {
+            return;
+        }
+
+        contact.Suspect(member);
+        if (suspected.IsDisconnected)
+        {
+            member.ProbeAgain();
+        }
+    }
 
     public void Propose(IReadOnlyList<ProposalItem> items, IReadOnlyList<MemberId> senders)
     {
@@ -357,6 +381,16 @@ internal sealed class Leader
         replicator.SendAppends();
         AdvanceCommit();
     }
+
+    /// <summary>A transfer over such links would stop all writes until its deadline. So this leader just steps down.</summary>
+    private bool HasWorseLinks() =>
+#if LOOM_MUTATIONS
+        !Diagnostics.Mutations.On("E8-unsteady-leader-stays")
+        &&
+#endif
+        contact.IsUnsteady
+        && successors.HaveBetterLinks
+        && contact.TryResign();
 
     private void OnLeasesChanged()
     {

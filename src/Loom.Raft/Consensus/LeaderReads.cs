@@ -92,7 +92,7 @@ internal sealed class LeaderReads(
             && (rounds.AllConfirmed || state.Now >= rounds.LastSentAt + PaceNanoseconds)
         )
         {
-            replicator.StartRound(votersOnly: true);
+            replicator.StartRound(successors: null);
         }
     }
 

@@ -56,14 +56,14 @@ internal sealed record Message
 
     /// <summary>
     /// Append: index before the first entry. Heartbeat: the receiver's match, as far as the leader knows it. Vote,
-    /// PreVote: candidate's last index. AppendResponse: match, or the rejected index. ReadIndexResponse: the read
+    /// PreVote, VoteResponse: the sender's last index. AppendResponse: match, or the rejected index. ReadIndexResponse: the read
     /// index. SnapshotNeeded: the least index that helps. ReadLease, Receipt: what the sender has received.
     /// ReadLeaseResponse: what may commit without the holder.
     /// </summary>
     public long Index { get; init; }
 
     /// <summary>
-    /// Append, Heartbeat, SnapshotNeeded: term at <see cref="Index"/>. Vote, PreVote: candidate's last term.
+    /// Append, Heartbeat, SnapshotNeeded: term at <see cref="Index"/>. Vote, PreVote, VoteResponse: the sender's last term.
     /// AppendResponse with Reject: the follower's term at <see cref="RejectHint"/>.
     /// </summary>
     public long LogTerm { get; init; }
@@ -110,11 +110,21 @@ internal sealed record Message
     /// </summary>
     public ulong Incarnation { get; init; }
 
-    /// <summary>
-    /// Vote, PreVote: campaign ordered by the leader (TimeoutNow), so stickiness does not apply (thesis 3.10).
-    /// </summary>
+    /// <summary>Vote: the leader has ordered this campaign (TimeoutNow), so no promise binds the voter (G5).</summary>
     public bool Transfer { get; init; }
 
-    /// <summary>Heartbeat: the leader asks for a promise (G1). Its response: the sender has promised.</summary>
-    public bool Promises { get; init; }
+    /// <summary>Heartbeat: the leader asks for a promise of so many ns (G1). Its response: the sender has promised them.</summary>
+    public long Promise { get; init; }
+
+    /// <summary>Only in a periodic heartbeat and its response. The failure detector learns from their spacing.</summary>
+    public Beat? Beat { get; init; }
 }
+
+/// <summary>What a leader and a member tell each other about the next failover (E3).</summary>
+/// <param name="Predecessors">From the leader: the voters that campaign before the receiver, as bits by position.</param>
+/// <param name="Silence">
+/// In ns. From the member: the silence after which it would suspect the leader. From the leader: its
+/// <see cref="Suspicions.FalseSilence"/>.
+/// </param>
+/// <param name="RoundTrip">From the member: its <see cref="QuorumRoundTrip"/>, ns.</param>
+internal sealed record Beat(ulong Predecessors, long Silence, long RoundTrip);

@@ -19,26 +19,40 @@ internal sealed class MessageRouter(
             return;
         }
 
+        state.Suspicions.Heard(m.From);
         if (m.Term < state.Term)
         {
             RefuseFormerTerm(m);
-            return;
         }
-
-        bool asksVote = m.Kind is MessageKind.Vote or MessageKind.PreVote;
-        if (asksVote && (votes.IsBound(m) || (m.Term > state.Term && votes.IsSticky(m, follower.HeardAt))))
+        else if (m.Kind == MessageKind.PreVote)
         {
-            return;
+            TakePreVote(m);
         }
-
-        // A pre-vote speaks of a term that the candidate has not entered yet.
-        bool hypothetical = m.Kind == MessageKind.PreVote || (m.Kind == MessageKind.PreVoteResponse && !m.Reject);
-        if (m.Term > state.Term && !hypothetical)
+        else if (m.Kind != MessageKind.Vote || !votes.IsBound(m))
         {
-            roles.BecomeFollower(m.Term, MemberId.None);
+            // A granted pre-vote speaks of a term that the candidate has not entered yet.
+            if (m.Term > state.Term && (m.Kind != MessageKind.PreVoteResponse || m.Reject))
+            {
+                roles.BecomeFollower(m.Term, MemberId.None);
+            }
+
+            TakeCurrentTerm(m);
+        }
+    }
+
+    private void TakePreVote(Message m)
+    {
+        if (m.Term > state.Term && m.From == state.Leader)
+        {
+            follower.LoseLeader();
         }
 
-        TakeCurrentTerm(m);
+        if (!votes.IsBound(m) && (m.Term == state.Term || !votes.IsSticky))
+        {
+            votes.Respond(m);
+        }
+
+        roles.OnRival(m);
     }
 
     private void TakeCurrentTerm(Message m)
@@ -81,7 +95,12 @@ internal sealed class MessageRouter(
             case MessageKind.ReadLeaseResponse:
                 follower.OnLeaseResponse(m);
                 break;
-            case MessageKind.Vote or MessageKind.PreVote:
+            case MessageKind.Vote:
+                if (state.Role == RaftRole.PreCandidate && state.Leader.IsNone)
+                {
+                    roles.BecomeFollower(state.Term, MemberId.None);
+                }
+
                 votes.Respond(m);
                 break;
             case MessageKind.PreVoteResponse

@@ -69,7 +69,13 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
 
     public LeaseBackoff LeaseBackoff { get; } = new();
 
-    public long LastHeard { get; set; } = now;
+    public long LastHeard { get; private set; } = now;
+
+    /// <summary>When the failure detector first suspected it in its present silence; long.MaxValue: it has not.</summary>
+    public long SuspectedAt { get; set; } = long.MaxValue;
+
+    /// <summary>Its newest response to a periodic heartbeat; null before the first of this term.</summary>
+    public Beat? Report { get; set; }
 
     /// <summary>The leader cannot count on it (<see cref="MissingMembers"/>).</summary>
     public bool IsMissing { get; set; }
@@ -111,6 +117,11 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     public bool Forgot => refusals >= RefusalsUntilForgot;
 
     public bool MaySend => !NeedsSnapshot && (Replicating ? !Inflights.IsFull : !ProbePaused);
+
+    public void Heard(long time) => (LastHeard, SuspectedAt) = (time, long.MaxValue);
+
+    /// <summary>Its vote has said that its log ends here, as a prefix of this one. So there is nothing to probe.</summary>
+    public void ReplicateAfter(long index) => (Next, Replicating) = (index + 1, true);
 
     /// <summary>True if the response raises what is known.</summary>
     public bool AckRound(long round)
@@ -250,7 +261,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     }
 
     /// <summary>
-    /// Its process died or its connection was lost: what was in flight is gone. A snapshot may be resumed: that need
+    /// Its connection was lost: what was in flight is gone. A snapshot may be resumed: that need
     /// stays.
     /// </summary>
     public void ProbeAgain()

@@ -17,6 +17,7 @@ namespace Loom.Raft.Consensus;
 internal sealed class RaftCore
 {
     private readonly CoreState state;
+    private readonly ElectionTimer timer;
     private readonly Follower follower;
     private readonly Leader leader;
     private readonly RoleChanges roles;
@@ -55,7 +56,7 @@ internal sealed class RaftCore
         };
         state.Recover(commitHint);
         state.RecoverPromise();
-        ElectionTimer timer = new(state);
+        timer = new ElectionTimer(state);
         follower = new Follower(state, timer);
         leader = new Leader(state);
         roles = new RoleChanges(state, timer, follower, leader);
@@ -72,6 +73,33 @@ internal sealed class RaftCore
 
     /// <summary>The leader of the current term, or None.</summary>
     public MemberId Leader => state.Leader;
+
+    /// <summary>This process has heard a leader, or has led.</summary>
+    public bool HasHadLeader => !follower.LastLeader.IsNone;
+
+    /// <summary>The leader, or else the other member that this one has just voted for. None: there is neither.</summary>
+    public MemberId ExpectedLeader =>
+        state.Leader.IsNone && state.Role == RaftRole.Follower && timer.IsSticky ? state.Vote : state.Leader;
+
+    /// <summary>The silence after which the failure detector would suspect the leader now, ns. The member tells its leader.</summary>
+    public long MeasuredTimeout
+    {
+        get => state.Suspicions.MeasuredTimeout;
+        set => state.Suspicions.MeasuredTimeout = value;
+    }
+
+    /// <summary>How long a write to this log has lately waited for its flush, ns. Votes wait as long (E3).</summary>
+    public long FlushTime
+    {
+        get => state.FlushTime;
+        set => state.FlushTime = Math.Min(value, state.ElectionTimeout / 2);
+    }
+
+    /// <summary>The last time that this member replaced a silent leader, from its first commit on. Null: it never has.</summary>
+    public Failover? LastFailover => roles.LastFailover;
+
+    /// <summary>On a leader whose death a quorum would survive; elsewhere null.</summary>
+    public FailoverEstimate? NextFailover => state.Role == RaftRole.Leader ? leader.NextFailover : null;
 
     public long Commit => state.Commit;
 
@@ -170,6 +198,15 @@ internal sealed class RaftCore
         now - state.LeaderHeardAt > 3 * state.ElectionTimeout
         && !(state.Role == RaftRole.Leader && state.Quorum.IsSoleVoter(state.Quorum.PositionOf(state.Self)));
 
+    /// <summary>
+    /// From this time on, a failover would have brought this member a leader, so it is probably cut off (N5). It never is
+    /// while it leads, or while its leader's silence is usual.
+    /// </summary>
+    public long CutOffAt =>
+        state.Role == RaftRole.Leader || (timer.IsSticky && !state.Leader.IsNone)
+            ? long.MaxValue
+            : Math.Max(state.LeaderHeardAt + state.Suspicions.Timeout, state.PromisedUntil) + timer.ElectionTime;
+
     /// <summary>A transfer is under way here (E6): proposals are refused until it ends.</summary>
     public bool Transferring => leader.Transferring;
 
@@ -224,6 +261,7 @@ internal sealed class RaftCore
         if (state.Role == RaftRole.Leader)
         {
             leader.EndStep();
+            roles.NoteFirstCommit();
         }
 
         state.Output.Commit = state.Commit;
@@ -301,8 +339,8 @@ internal sealed class RaftCore
             case TruncateLog truncate:
                 state.Truncate(truncate.Index);
                 break;
-            case PeerProcessDied died:
-                OnPeerDied(died.Peer);
+            case PeerSuspected suspected:
+                OnSuspected(suspected);
                 break;
             default:
                 throw new ArgumentException($"unknown event {@event}", nameof(@event));
@@ -315,7 +353,7 @@ internal sealed class RaftCore
         {
             if (!leader.Wake())
             {
-                roles.BecomeFollower(state.Term, MemberId.None);
+                roles.StepDown();
             }
             else if (leader.NeedsNewTerm && state.MayCampaign)
             {
@@ -325,32 +363,34 @@ internal sealed class RaftCore
             return;
         }
 
-        follower.RefuseOverdueReads();
+        follower.Wake();
         roles.CampaignIfDue();
     }
 
     private void OnHeard(MemberId peer)
     {
+        state.Suspicions.Heard(peer);
         if (state.Role == RaftRole.Leader)
         {
             leader.Heard(peer);
         }
         else if (peer == state.Leader)
         {
+            roles.Follow(peer);
             follower.HearLeader();
         }
     }
 
-    /// <summary>E2: a leader whose process died no longer counts as heard.</summary>
-    private void OnPeerDied(MemberId peer)
+    /// <summary>The member acts at the next Wake. So a message of the leader that waits behind this event comes first.</summary>
+    private void OnSuspected(PeerSuspected suspected)
     {
         if (state.Role == RaftRole.Leader)
         {
-            leader.PeerDied(peer);
+            leader.Suspect(suspected);
         }
-        else if (peer == state.Leader)
+        else if (suspected.Peer == state.Leader && timer.IsSticky)
         {
-            roles.LeaderDied(peer);
+            follower.SuspectLeader(suspected.IsDisconnected);
         }
     }
 

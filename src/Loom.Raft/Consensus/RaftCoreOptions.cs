@@ -22,7 +22,20 @@ internal sealed record RaftCoreOptions
     /// <summary>Time between heartbeats.</summary>
     public long HeartbeatNanoseconds { get; init; } = RaftOptionTable.HeartbeatInterval.Default.Ticks * 100;
 
-    /// <summary>Election timeout E.</summary>
+    /// <summary>The time that a successor gets before the next one campaigns, beside a round trip and a flush (E3).</summary>
+    public long HeadStartNanoseconds
+    {
+        get => field < 0 ? HeartbeatNanoseconds : field;
+        init;
+    } = -1;
+
+    /// <summary>The longest recent round trip to a member, or <see cref="QuorumRoundTrip.Unknown"/>. It must not block.</summary>
+    public Func<MemberId, long> RoundTripTo { get; init; } = static _ => QuorumRoundTrip.Unknown;
+
+    /// <summary>Where successors should stand, unless the configuration says it. The best datacenter comes first.</summary>
+    public IReadOnlyList<string> PreferredDatacenters { get; init; } = [];
+
+    /// <summary>Election timeout E: the longest silence that a member waits for.</summary>
     public long ElectionTimeoutNanoseconds { get; init; } = RaftOptionTable.ElectionTimeout.Default.Ticks * 100;
 
     /// <summary>Appends in flight per peer, in messages and in bytes of bodies (P5).</summary>

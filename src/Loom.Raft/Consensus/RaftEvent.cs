@@ -92,5 +92,7 @@ internal sealed record AppendNoOp : RaftEvent
 /// <summary>Entries up to an index, applied and in a durable checkpoint, leave the log (L9).</summary>
 internal sealed record TruncateLog(long Index) : RaftEvent;
 
-/// <summary>The peer's connection was reset and its port refuses: its process died (E2).</summary>
-internal sealed record PeerProcessDied(MemberId Peer) : RaftEvent;
+/// <summary>The failure detector suspects a peer, until its next message (E2). It may be wrong: no safety rests on it.</summary>
+/// <param name="Peer">The suspect.</param>
+/// <param name="IsDisconnected">The reason is that the connection has ended, and not a silence.</param>
+internal sealed record PeerSuspected(MemberId Peer, bool IsDisconnected = false) : RaftEvent;

@@ -23,11 +23,18 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         return position < 0 || position >= members.Length ? null : members[position];
     }
 
-    /// <summary>A new term: the leader knows nothing of the other members yet.</summary>
-    public void Begin()
+    /// <summary>A new term. The leader knows only where the logs of its voters end, so its first round trip can commit.</summary>
+    public void Begin(IReadOnlyList<Message> votes)
     {
         members = [];
         Reconfigure();
+        foreach (Message vote in votes)
+        {
+            if (vote.Index >= state.Log.Log.BaseIndex && state.Log.Holds(vote.Index, vote.LogTerm))
+            {
+                Find(vote.From)?.ReplicateAfter(vote.Index);
+            }
+        }
     }
 
     /// <summary>The configuration in force changed: who stays keeps its progress.</summary>
@@ -211,18 +218,17 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
             )
             .Select(member => member.PinnedIndex);
 
-    /// <summary>
-    /// Starts a confirmation round. To all at each heartbeat; to the voters alone when reads wait for it.
-    /// </summary>
-    public void StartRound(bool votersOnly)
+    /// <summary>Starts a confirmation round.</summary>
+    /// <param name="successors">Of a periodic heartbeat, which goes to all. Null: reads wait, and it goes to the voters alone.</param>
+    public void StartRound(Successors? successors)
     {
         long round = rounds.Start(state.Now);
         promises.OnRound();
         for (int i = 0; i < members.Length; i++)
         {
-            if (i != self && (!votersOnly || state.Quorum.IsVoter(i)))
+            if (i != self && (successors is not null || state.Quorum.IsVoter(i)))
             {
-                SendHeartbeat(members[i], round);
+                SendHeartbeat(members[i], round, successors?.BeatFor(members[i]));
             }
         }
     }
@@ -237,7 +243,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         {
             if (i != self && members[i].Replicating && members[i].CommitSent < state.Commit)
             {
-                SendHeartbeat(members[i], round: 0);
+                SendHeartbeat(members[i], round: 0, beat: null);
             }
         }
     }
@@ -298,7 +304,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         );
     }
 
-    private void SendHeartbeat(Progress to, long round)
+    private void SendHeartbeat(Progress to, long round, Beat? beat)
     {
         bool known = to.Match >= state.Log.Log.BaseIndex;
         to.CommitSent = state.Commit;
@@ -315,7 +321,8 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
                 Round = round,
                 RejectHint = state.Log.Log.DurableIndex,
                 Context = MissingMembers.BitsFor(state, known ? to.Match : 0),
-                Promises = round > 0 && promises.Asks(to.Match),
+                Promise = round > 0 && promises.Asks(to.Match) ? promises.Duration : 0,
+                Beat = beat,
             }
         );
     }

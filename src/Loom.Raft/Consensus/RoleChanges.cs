@@ -1,33 +1,45 @@
+using Loom.Raft.Model;
+
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Takes this member from role to role: a follower that hears no leader asks for pre-votes, then for votes, and leads
-/// or follows (E2, E3).
+/// Takes this member from role to role: a follower that suspects its leader asks for pre-votes, then for votes, and leads
+/// or follows (E2, E3). It keeps its leader while it only asks for pre-votes, so a false alarm disturbs no call.
 /// </summary>
 internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower follower, Leader leader)
 {
-    private readonly Candidate candidate = new(state);
+    private const long Never = long.MaxValue;
+
+    private readonly Candidate candidate = new(state, follower);
+
+    /// <summary>Since when the pre-votes are enough, plus the jitter of this attempt.</summary>
+    private long turnFrom = Never;
+
+    /// <summary>When this member first asked for pre-votes since it last heard a leader.</summary>
+    private long noticedAt = long.MinValue;
+
+    /// <summary>Waits for the first commit of this term.</summary>
+    private (Failover Times, long ElectedAt)? failover;
+
+    /// <inheritdoc cref="RaftCore.LastFailover"/>
+    public Failover? LastFailover { get; private set; }
 
     /// <summary>
     /// At the start. In a cluster that never elected a leader, a campaign disturbs no leader. So its members campaign
-    /// in turn at once and do not wait for the election timeout. A single voter does not wait either: it needs no other
+    /// at once and do not wait for the election timeout. A single voter does not wait either: it needs no other
     /// vote. Nor does a member that found all voters without a leader. If they have elected one since, they ignore its
     /// pre-vote.
     /// </summary>
     public void AwaitFirstLeader()
     {
+        timer.AwaitLeader();
         bool alone = state.Quorum.IsSoleVoter(state.Quorum.PositionOf(state.Self));
         if (state.MayCampaign && (state.Term == 0 || alone || state.Options.FoundNoLeader))
         {
-            timer.Hurry(Rank(except: MemberId.None));
-        }
-        else
-        {
-            timer.Restart();
+            timer.Shorten(state.Now);
         }
     }
 
-    /// <summary>No leader was heard for an election timeout.</summary>
     public void CampaignIfDue()
     {
         if (!timer.IsDue)
@@ -35,26 +47,15 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
             return;
         }
 
-        if (state.MayCampaign)
+        if (!state.MayCampaign)
         {
-            BecomePreCandidate();
+            timer.AwaitLeader();
+        }
+        else if (state.Role == RaftRole.PreCandidate && turnFrom != Never)
+        {
+            BecomeCandidate(transfer: false);
         }
         else
-        {
-            timer.Restart();
-        }
-    }
-
-    /// <summary>
-    /// E2: the process of this follower's leader died. The member may grant votes at once, and campaign without waiting
-    /// for the election timeout.
-    /// </summary>
-    public void LeaderDied(MemberId former)
-    {
-        state.Leader = MemberId.None;
-        follower.RefuseReads();
-        timer.Hurry(Rank(except: former));
-        if (timer.IsDue && state.MayCampaign)
         {
             BecomePreCandidate();
         }
@@ -70,11 +71,28 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         BecomeCandidate(transfer: true);
     }
 
+    /// <summary>This leader or candidate gives up. Its request for pre-votes tells the others so.</summary>
+    public void StepDown()
+    {
+        BecomeFollower(state.Term, MemberId.None);
+        timer.Shorten(state.Now);
+    }
+
     /// <summary>A response to a request for a vote or pre-vote.</summary>
     public void OnVoteResponse(Message m)
     {
         candidate.OnResponse(m);
         DecideElection();
+    }
+
+    /// <summary>Another voter asks for pre-votes.</summary>
+    public void OnRival(Message request)
+    {
+        candidate.OnRival(request);
+        if (state.Role == RaftRole.PreCandidate)
+        {
+            DecideElection();
+        }
     }
 
     /// <summary>The sender leads this term, so this member follows it.</summary>
@@ -85,6 +103,7 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
             throw new InvalidOperationException($"{from} claims to lead term {state.Term}, which {state.Self} leads");
         }
 
+        noticedAt = long.MinValue;
         if (state.Role != RaftRole.Follower || state.Leader != from)
         {
             BecomeFollower(state.Term, from);
@@ -104,17 +123,25 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
             follower.ForgetVerified();
         }
 
-        follower.RefuseReads();
+        follower.SetLeader(knownLeader);
         state.Role = RaftRole.Follower;
-        state.Leader = knownLeader;
-        timer.AwaitVotes();
+        timer.AwaitPreVotes();
+    }
+
+    /// <summary>After each step of a leader.</summary>
+    public void NoteFirstCommit()
+    {
+        if (failover is var (times, electedAt) && leader.IsConfirmed)
+        {
+            (LastFailover, failover) = (times with { Commit = state.Now - electedAt }, null);
+            state.Output.StateChanged = true;
+        }
     }
 
     private void BecomePreCandidate()
     {
-        follower.RefuseReads();
         state.Role = RaftRole.PreCandidate;
-        state.Leader = MemberId.None;
+        (turnFrom, noticedAt) = (Never, noticedAt == long.MinValue ? state.Now : noticedAt);
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("E2-no-pre-vote"))
         {
@@ -129,11 +156,10 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
 
     private void BecomeCandidate(bool transfer)
     {
-        follower.RefuseReads();
+        follower.SetLeader(MemberId.None);
         state.SaveHardState(state.Term + 1, state.Self);
         follower.ForgetVerified();
         state.Role = RaftRole.Candidate;
-        state.Leader = MemberId.None;
         timer.AwaitVotes();
         candidate.AskVotes(transfer);
         DecideElection();
@@ -142,13 +168,18 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     private void DecideElection()
     {
         long result = candidate.Result;
-        if (result < 0)
+        if (result < 0 && state.Role == RaftRole.Candidate)
         {
-            BecomeFollower(state.Term, MemberId.None);
+            // It has deposed the leader in vain. A better voter may be waiting for its pre-vote.
+            StepDown();
+        }
+        else if (result < 0)
+        {
+            BecomeFollower(state.Term, state.Leader);
         }
         else if (result > 0 && state.Role == RaftRole.PreCandidate)
         {
-            BecomeCandidate(transfer: false);
+            CampaignInTurn();
         }
         else if (result > 0)
         {
@@ -156,32 +187,42 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         }
     }
 
+    /// <summary>All survivors have their pre-votes at about the same time. Only the best one campaigns at once (E3).</summary>
+    private void CampaignInTurn()
+    {
+        if (turnFrom == Never)
+        {
+            turnFrom = state.Now + timer.DrawJitter();
+        }
+
+        timer.AwaitTurn(turnFrom + timer.HeadStart(candidate.CountBetterSuccessors()));
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("E3-no-head-start"))
+        {
+            timer.AwaitTurn(state.Now);
+        }
+#endif
+        if (timer.IsDue)
+        {
+            BecomeCandidate(transfer: false);
+        }
+    }
+
     private void BecomeLeader()
     {
-        if (candidate.OthersResponded)
+        if (candidate.Grants.Count > 0)
         {
             state.TermOnDisk = state.Term;
         }
 
+        MemberId former = follower.LastLeader;
+        failover =
+            noticedAt == long.MinValue || former.IsNone || former == state.Self
+                ? null
+                : (new Failover(state.Term, former, noticedAt - follower.HeardAt, state.Now - noticedAt, 0), state.Now);
+        noticedAt = long.MinValue;
         state.Role = RaftRole.Leader;
-        state.Leader = state.Self;
-        follower.ForgetNeededSnapshot();
-        leader.Begin();
-    }
-
-    /// <summary>Place among the voters, without one of them.</summary>
-    private int Rank(MemberId except)
-    {
-        int rank = 0;
-        for (int i = 0; i < state.Quorum.Count; i++)
-        {
-            MemberId id = state.Quorum.Ids[i];
-            if (id < state.Self && id != except && state.Quorum.IsVoter(i))
-            {
-                rank++;
-            }
-        }
-
-        return rank;
+        follower.Lead();
+        leader.Begin(candidate.Grants);
     }
 }

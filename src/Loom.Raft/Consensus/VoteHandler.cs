@@ -4,25 +4,14 @@ namespace Loom.Raft.Consensus;
 internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
 {
     /// <summary>
-    /// Stickiness (E2): this member hears a leader, so it takes no part in deposing it. Liveness only, free of
-    /// promises; a leader's own order (transfer) overrides it, and a leader whose process was seen to die is not heard
-    /// any more.
+    /// Stickiness (E2): this member trusts a leader, so it grants no pre-vote. It still gives a vote: that candidate has
+    /// raised its term, and so deposes the leader anyway.
     /// </summary>
-    public bool IsSticky(Message request, long leaderHeardAt)
-    {
-        if (request.Transfer)
-        {
-            return false;
-        }
+    public bool IsSticky =>
 #if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E2-no-stickiness"))
-        {
-            return false;
-        }
+        !Diagnostics.Mutations.On("E2-no-stickiness") &&
 #endif
-        return state.Role == RaftRole.Leader
-            || (!state.Leader.IsNone && state.Now - leaderHeardAt <= state.ElectionTimeout);
-    }
+        (state.Role == RaftRole.Leader || timer.IsSticky);
 
     /// <summary>
     /// G1: read leases may stand on this member's promise. A leader's own order overrides it, because that leader has
@@ -53,10 +42,21 @@ internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
         if (grant)
         {
             state.SaveHardState(state.Term, request.From);
-            timer.Restart();
+            timer.AwaitVotes();
+        }
+        else if (state.Vote.IsNone && state.Leader.IsNone)
+        {
+            // The candidate has deposed the leader, and its log is behind this one. It may never win.
+            timer.Shorten(state.Now);
         }
 
-        state.SendAfterFlush(Response(request, MessageKind.VoteResponse, state.Term, !grant));
+        state.SendAfterFlush(
+            Response(request, MessageKind.VoteResponse, state.Term, !grant) with
+            {
+                Index = state.Log.LastIndex,
+                LogTerm = state.Log.LastTerm,
+            }
+        );
     }
 
     /// <summary>A request from a term that is over: the sender learns the term here (E3).</summary>

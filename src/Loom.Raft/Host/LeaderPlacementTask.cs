@@ -13,6 +13,7 @@ internal sealed class LeaderPlacementTask(HostContext context, RunningReplica ru
     private readonly LeaderPlacement placement = new(
         context.Options.PreferredDatacenters,
         context.Settings.LeaderHealth.Ticks * 100,
+        context.Options.ElectionTimeout.Ticks * 100,
         members
     );
 

@@ -94,14 +94,14 @@ internal sealed class MemberPeers
         }
     }
 
-    /// <summary>This member and those that it has a connection with, as bits by position.</summary>
+    /// <summary>This member and those whose pings it hears, as bits by position.</summary>
     public ulong Heard(Configuration configuration)
     {
         ulong heard = 0;
         for (int i = 0; i < configuration.Members.Count && i < 64; i++)
         {
             MemberId id = configuration.Members[i].Id;
-            heard |= id == self.Id || Transport.IsUp(id, ChannelKind.Control) ? 1UL << i : 0;
+            heard |= id == self.Id || Transport.StatusOf(id) is (true, _, < SilenceDetector.Threshold) ? 1UL << i : 0;
         }
         return heard;
     }

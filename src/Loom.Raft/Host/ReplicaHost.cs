@@ -151,8 +151,6 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
 
     void IPeerEvents.Heard(MemberId peer) => Context.Inbox.PostHeard(peer);
 
-    void IPeerEvents.ProcessDied(MemberId peer) => Post(new PeerDied(peer));
-
     void IPeerEvents.ChannelChanged(MemberId peer, ChannelKind channel, bool up)
     {
         PeerChannel kind = channel == ChannelKind.Control ? PeerChannel.Control : PeerChannel.Forward;

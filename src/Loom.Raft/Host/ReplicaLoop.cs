@@ -202,6 +202,10 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
             status.ApplyLacksData ? null : status.ApplyPause
         );
         board.Publish(status, configuration);
+        if (status.Leader != last.Leader)
+        {
+            running.Applier.Feed?.Thread.Wake();
+        }
     }
 
     /// <summary>

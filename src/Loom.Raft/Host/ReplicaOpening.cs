@@ -152,6 +152,8 @@ internal sealed class ReplicaOpening(
                 ).Encode(),
                 HeartbeatNanoseconds = context.Options.HeartbeatInterval.Ticks * 100,
                 ElectionTimeoutNanoseconds = context.Options.ElectionTimeout.Ticks * 100,
+                RoundTripTo = peers.Transport.RoundTripTo,
+                PreferredDatacenters = context.Options.PreferredDatacenters,
                 MayVote = identity.MayVoteIn(from.Configurations[^1].Configuration),
                 FoundNoLeader = peers.Formation.FoundNoLeader,
             },

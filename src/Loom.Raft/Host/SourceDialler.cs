@@ -161,8 +161,7 @@ internal sealed class SourceDialler(
         {
             Lineage own = receiver.Lineage;
             Lineage? next = connection.Subscribe(
-                new Subscription(after, options.MaxProposalBytes, own.Position, own.Ancestry),
-                Math.Max(4 * FeedCodec.HeartbeatInterval.Ticks, options.ElectionTimeout.Ticks) * 100
+                new Subscription(after, options.MaxProposalBytes, own.Position, own.Ancestry)
             );
             if (next is not null)
             {

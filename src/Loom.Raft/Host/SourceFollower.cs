@@ -22,6 +22,7 @@ internal sealed class SourceFollower
     private readonly Action<ulong> found;
     private readonly FeedReceiver receiver;
     private readonly SourceClock clock;
+    private readonly SourceTimeout timeout;
     private readonly Thread thread;
     private readonly LogThrottle problemLine = new();
     private int failedInstalls;
@@ -57,6 +58,7 @@ internal sealed class SourceFollower
             context.Now
         );
         clock = new SourceClock(context.Date, context.Now, context.Log);
+        timeout = new SourceTimeout(context.Options.ElectionTimeout.Ticks * 100, context.Now);
         thread = context.NewThread("loom observe", Run);
     }
 
@@ -200,7 +202,7 @@ internal sealed class SourceFollower
         try
         {
             Post(new SourceChanged(connection.Source));
-            receiver.ReceiveAll(connection, Dialler.ClusterId, clock);
+            receiver.ReceiveAll(connection, Dialler.ClusterId, clock, timeout);
             return "";
         }
         catch (Exception e)

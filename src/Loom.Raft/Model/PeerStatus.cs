@@ -27,7 +27,7 @@ public sealed record PeerStatus(MemberId Id, bool Connected, long Match, double 
     /// The connections to a frozen member stay open for a while, so its pings count too. A suspicion of 8 is the failure
     /// detector's own threshold: about two seconds without a ping.
     /// </summary>
-    internal bool IsHeard => Connected && Suspicion < 8;
+    internal bool IsHeard => Connected && Suspicion < Model.SilenceDetector.Threshold;
 
     /// <summary>Its monotonic clock, compared with this member's.</summary>
     internal Model.ClockReading Clock { get; init; }

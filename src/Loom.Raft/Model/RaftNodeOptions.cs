@@ -62,8 +62,8 @@ public sealed class RaftNodeOptions
     public TimeSpan HeartbeatInterval { get; set; } = RaftOptionTable.HeartbeatInterval.Default;
 
     /// <summary>
-    /// Election timeout E: a follower campaigns after a random time in (E, 2E] without a leader. At least 5 heartbeats.
-    /// Default 1 s; 5 ms to 50 s.
+    /// Election timeout E: the longest silence of a leader before the members elect another. They act sooner on a steady
+    /// link. At least 5 heartbeats. Default 1 s; 5 ms to 50 s.
     /// </summary>
     public TimeSpan ElectionTimeout { get; set; } = RaftOptionTable.ElectionTimeout.Default;
 

@@ -104,6 +104,21 @@ public sealed record RaftNodeStatus
     /// <summary>No leader with a quorum was heard for three election timeouts.</summary>
     public bool NoQuorum { get; init; }
 
+    /// <summary>No leader was heard for longer than a failover takes. Calls still wait, but another member may serve them.</summary>
+    internal bool IsCutOff { get; init; }
+
+    /// <summary>The leader, or an observer's source, is gone, and is being replaced. Callers should wait, and see no error.</summary>
+    internal bool IsElecting { get; init; }
+
+    /// <summary>A leader with a quorum is known, or is being elected.</summary>
+    internal bool ExpectsLeader => !NoQuorum && (!Leader.IsNone || IsElecting);
+
+    /// <inheritdoc cref="Consensus.RaftCore.LastFailover"/>
+    internal Model.Failover? LastFailover { get; init; }
+
+    /// <inheritdoc cref="Consensus.RaftCore.NextFailover"/>
+    internal Model.FailoverEstimate? NextFailover { get; init; }
+
     /// <summary>Why the replica failed, or null.</summary>
     public string? Failure { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Loom.Raft.Model;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
@@ -44,13 +45,19 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
 
     /// <summary>Ends only with an exception.</summary>
     /// <exception cref="InstallationException">The snapshot is damaged, or has no space here.</exception>
-    public void ReceiveAll(SourceConnection connection, ulong clusterId, SourceClock clock)
+    public void ReceiveAll(SourceConnection connection, ulong clusterId, SourceClock clock, SourceTimeout timeout)
     {
+        timeout.Begin();
         try
         {
             while (true)
             {
-                (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive();
+                // A snapshot would begin again at the next source, so it gets all the time.
+                long waitsSince = clock.Now;
+                (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(
+                    inbound is null && Received > 0 ? timeout.Current : timeout.Longest
+                );
+                timeout.Received(waitsSince);
                 if (kind == FrameKind.Pong)
                 {
                     clock.Take(Pong.Decode(body.Span));
@@ -60,6 +67,11 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
                     Take(kind, body, connection.Source, clusterId);
                 }
             }
+        }
+        catch (Exception e) when (e.GetBaseException() is SocketException { SocketErrorCode: SocketError.TimedOut })
+        {
+            timeout.Expired();
+            throw;
         }
         finally
         {

@@ -26,6 +26,7 @@ internal sealed class FeedSource
     private (long After, long Last, IReadOnlyList<ReadOnlyMemory<byte>> Parts)? shared;
     private Configuration? admittedBy;
     private long tickAt = long.MinValue;
+    private long toldTerm;
     private long nextRound = long.MinValue;
     private long checkAt = long.MinValue;
     private long? checkingSince;
@@ -82,7 +83,9 @@ internal sealed class FeedSource
     public long Turn(SocketPoller poller)
     {
         long now = Now();
-        if (now >= tickAt)
+
+        // The observers repeat their writes when they hear of a new leader.
+        if (now >= tickAt || (Member.Status is { Leader.IsNone: false } status && status.Term != toldTerm))
         {
             Tick(now);
         }
@@ -170,6 +173,7 @@ internal sealed class FeedSource
 
     private void Tick(long now)
     {
+        toldTerm = Member.Status is { Leader.IsNone: false } status ? status.Term : toldTerm;
         tickAt = now + (FeedCodec.HeartbeatInterval.Ticks * 100);
         ForEach(now, static (link, now) => link.Tick(now));
         clocks = [.. links.Select(link => link.Clock).OfType<ObserverClock>()];

@@ -75,6 +75,7 @@ internal sealed class ObserverCore
             Source = Source,
             Term = view.Term,
             Leader = Source.IsNone ? MemberId.None : view.Leader,
+            IsElecting = view.Term > 0 && (Source.IsNone || view.Leader.IsNone),
             LastIndex = Fed.State.Index,
             CommitIndex = Math.Max(view.Applied, Fed.State.Index),
             FeatureLevel = Fed.Members?.Configuration.FeatureLevel ?? FeatureLevel.First,

@@ -15,6 +15,8 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
     // The session's window and the one round of reads keep it far below this.
     private const int MostWaiting = 4096;
 
+    private long limit;
+
     // Never disposed of: the loop may still add to it.
     private BlockingCollection<object> Waiting { get; } = new(MostWaiting);
 
@@ -22,9 +24,8 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
 
     /// <summary>Asks for the entries behind an index, and waits until the source has confirmed that it is current.</summary>
     /// <param name="request">What the observer has.</param>
-    /// <param name="silence">ns without a message after which the source counts as lost, from then on.</param>
     /// <returns>Null: the source feeds. Otherwise it sends nothing, and has this history in place of the observer's.</returns>
-    public Lineage? Subscribe(Subscription request, long silence)
+    public Lineage? Subscribe(Subscription request)
     {
         FeedCodec.Encode(connection.Begin(), request);
         connection.Send(FrameKind.Subscribe);
@@ -44,13 +45,22 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
             );
         }
 
-        connection.LimitSilence(silence);
         return null;
     }
 
     /// <summary>The body is valid until the next call.</summary>
-    public (FrameKind Kind, ReadOnlyMemory<byte> Body) Receive() =>
-        connection.Receive(Math.Max(2 * channels.MaxMessageBytes, SnapshotManifestCodec.MaxBytes) + Frame.MaxBody);
+    /// <param name="silence">ns without a byte after which the source counts as lost.</param>
+    public (FrameKind Kind, ReadOnlyMemory<byte> Body) Receive(long silence)
+    {
+        if (silence != limit)
+        {
+            connection.LimitSilence(limit = silence);
+        }
+
+        return connection.Receive(
+            Math.Max(2 * channels.MaxMessageBytes, SnapshotManifestCodec.MaxBytes) + Frame.MaxBody
+        );
+    }
 
     /// <summary>Never waits. Each message is sent at most once (P3).</summary>
     /// <param name="message">A <see cref="ForwardMessage"/> or a <see cref="ReadRound"/>.</param>

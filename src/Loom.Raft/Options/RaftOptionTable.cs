@@ -58,7 +58,7 @@ internal static class RaftOptionTable
             nameof(ElectionTimeout),
             TimeSpan.FromSeconds(1),
             OptionText.Duration,
-            $"silence of the leader after which members elect another one; at least {HeartbeatsInElectionTimeout} heartbeats, best ten round trips between members"
+            $"longest silence of the leader before members elect another one; they act sooner on a steady link; at least {HeartbeatsInElectionTimeout} heartbeats, best ten round trips between members"
         )
         {
             Least = HeartbeatsInElectionTimeout * HeartbeatInterval.Least,

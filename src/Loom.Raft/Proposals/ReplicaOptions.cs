@@ -25,6 +25,9 @@ internal sealed record ReplicaOptions
 
     public long ElectionTimeout { get; init; } = RaftOptionTable.ElectionTimeout.Default.Ticks * 100;
 
+    /// <summary>False: a silent peer is suspected only after the election timeout. For the simulator, and for tests.</summary>
+    public bool MeasuresSilence { get; init; } = true;
+
     /// <summary>Largest payload of one proposal.</summary>
     public int MaxProposalBytes { get; init; } = RaftOptionTable.MaxProposalBytes.Default;
 

@@ -18,6 +18,12 @@ internal sealed class CallGate(
     /// <summary>There has been no leader for too long (N5), as the callers were told last.</summary>
     public bool NoQuorum { get; private set; }
 
+    /// <inheritdoc cref="RaftNodeStatus.IsCutOff"/>
+    public bool IsCutOff { get; private set; }
+
+    /// <summary>When <see cref="NoticeQuorum"/> is due.</summary>
+    public long NextDeadline { get; private set; } = long.MaxValue;
+
     /// <summary>This replica failed or is closing.</summary>
     public bool IsClosed => effects.Failure is not null || IsStopped;
 
@@ -49,5 +55,10 @@ internal sealed class CallGate(
             NoQuorum = !NoQuorum;
             effects.StatusChanged = true;
         }
+
+        long cutOffAt = core.CutOffAt;
+        effects.StatusChanged |= IsCutOff != now >= cutOffAt;
+        IsCutOff = now >= cutOffAt;
+        NextDeadline = IsCutOff ? long.MaxValue : cutOffAt;
     }
 }

@@ -16,6 +16,9 @@ internal sealed class ConsensusDriver(
 {
     private readonly HeldMessages held = new();
 
+    /// <summary>The write whose flush is being timed; sequence 0: none.</summary>
+    private (long Sequence, long At) timed;
+
     /// <summary>When the core wants to be woken at the latest.</summary>
     public long Deadline { get; private set; }
 
@@ -30,6 +33,11 @@ internal sealed class ConsensusDriver(
         SnapshotNeeded = output.SnapshotNeeded;
         effects.StatusChanged |= output.StateChanged;
         effects.Control.AddRange(output.Now);
+        if (timed.Sequence == 0 && log.WriteSequence > log.DurableSequence)
+        {
+            timed = (log.WriteSequence, now);
+        }
+
         if (output.AfterFlush.Count > 0)
         {
             SendFlushed(output.AfterFlush);
@@ -54,6 +62,12 @@ internal sealed class ConsensusDriver(
     /// <summary>The log has flushed a batch.</summary>
     public void Flushed(long now)
     {
+        if (timed.Sequence > 0 && log.DurableSequence >= timed.Sequence)
+        {
+            core.FlushTime += (now - timed.At - core.FlushTime) / 2;
+            timed = default;
+        }
+
         held.Release(log.DurableSequence, core.Term, effects.Control);
         Step(now, LogFlushed.Instance);
     }

@@ -6,7 +6,8 @@ namespace Loom.Raft.Replica;
 /// <summary>
 /// Gathers everything that wants to be appended here in one step, forwarded or local, into one Propose, and sends each
 /// response back to where it came from.
-/// Every body is verified before it can be appended (L10). Nothing stays in here after a step.
+/// Every body is verified before it can be appended (L10). Only a candidate keeps writes in here beyond a step:
+/// for two election timeouts at most, and each voter bounds what it sends (P5).
 /// </summary>
 internal sealed class LeaderIntake(
     MemberId self,

@@ -23,10 +23,14 @@ internal sealed class ReplicaCalls(
 )
 {
     private (MemberId Leader, long Term) lastLeader;
+    private (MemberId Leader, long Term) lastExpected;
 
     /// <summary>When <see cref="Advance"/> is due.</summary>
     public long NextDeadline =>
-        Math.Min(Math.Min(transfers.NextDeadline, changes.NextDeadline), Math.Min(proposer.SweepAt, reads.SweepAt));
+        Math.Min(
+            Math.Min(Math.Min(gate.NextDeadline, transfers.NextDeadline), changes.NextDeadline),
+            Math.Min(proposer.SweepAt, reads.SweepAt)
+        );
 
     /// <summary>What a caller asks for. A failed or closed replica still responds.</summary>
     public void Take(long now, CallerEvent one)
@@ -129,8 +133,13 @@ internal sealed class ReplicaCalls(
         }
 
         SendProposals(now);
-        intake.Propose(now);
-        relay.TakeLocalReceipts(now);
+        if (core.Role != RaftRole.Candidate)
+        {
+            // The writes of its voters wait in a candidate. So the first round trip of its term carries them.
+            intake.Propose(now);
+            relay.TakeLocalReceipts(now);
+        }
+
         if (reads.NextRound(now) is var context && context != 0)
         {
             consensus.Step(now, new ReadIndexRequested(context));
@@ -154,17 +163,22 @@ internal sealed class ReplicaCalls(
         if (!core.Leader.IsNone && (core.Leader, core.Term) != lastLeader)
         {
             lastLeader = (core.Leader, core.Term);
-            proposer.OnLeaderChanged();
             reads.OnLeaderChanged(now);
+        }
+
+        if (!core.ExpectedLeader.IsNone && (core.ExpectedLeader, core.Term) != lastExpected)
+        {
+            lastExpected = (core.ExpectedLeader, core.Term);
+            proposer.OnLeaderChanged();
         }
     }
 
-    /// <summary>To the leader, which may be this member.</summary>
+    /// <summary>To the leader, which may be this member, or to the candidate of its vote.</summary>
     private void SendProposals(long now)
     {
         int before = outbox.Count;
         proposer.Pump();
-        forwarder.Flush(now, core.Leader, intake.Local);
+        forwarder.Flush(now, core.ExpectedLeader, intake.Local);
         if (outbox.Count > before)
         {
             proposer.NoticeSent(now);

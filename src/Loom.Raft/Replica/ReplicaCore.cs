@@ -19,6 +19,7 @@ internal sealed class ReplicaCore
     private readonly IReplicaLog log;
     private readonly ReplicaEffects effects = new();
     private readonly ConsensusDriver consensus;
+    private readonly FailureDetector detector;
     private readonly Forwarder forwarder;
     private readonly Proposer proposer;
     private readonly ReadBarrier reads;
@@ -49,6 +50,7 @@ internal sealed class ReplicaCore
         applyQueue = new ApplyQueue(options, log, proposer, effects.Apply, opened);
         reads = new ReadBarrier(options, effects.Reads);
         consensus = new ConsensusDriver(core, log, reads, applyQueue, effects);
+        detector = new FailureDetector(options, core, consensus);
 
         exchange = new StateExchange(options.Id, effects.Control);
         gate = new CallGate(options, core, applyQueue, exchange, effects);
@@ -218,6 +220,7 @@ internal sealed class ReplicaCore
                 break;
             case PeerMessage e:
                 consensus.Step(now, new MessageReceived(e.Message));
+                detector.Received(now, e.Message);
                 break;
             case PeerForward e:
                 calls.Take(now, e.Message);
@@ -260,9 +263,16 @@ internal sealed class ReplicaCore
                 break;
             case PeerHeard e:
                 consensus.Step(now, new Heard(e.Peer));
+                detector.Heard(now, e.Peer);
                 break;
-            case PeerDied e:
-                consensus.Step(now, new PeerProcessDied(e.Peer));
+            case PeerSilent e:
+                consensus.Step(now, new PeerSuspected(e.Peer));
+                break;
+            case PeerConnected { Channel: PeerChannel.Control } e:
+                detector.Connected(e.Peer);
+                break;
+            case PeerDisconnected { Channel: PeerChannel.Control } e:
+                detector.Disconnected(now, e.Peer);
                 break;
             case PeerConnected { Channel: PeerChannel.Forward } e:
                 forwarder.Connected(e.Peer);
@@ -282,6 +292,7 @@ internal sealed class ReplicaCore
     /// <summary>Everything that events made possible, once for all of them.</summary>
     private void Advance(long now)
     {
+        detector.Check(now);
         consensus.WakeIfDue(now);
         calls.Advance(now);
         state.Advance(now);
@@ -291,7 +302,7 @@ internal sealed class ReplicaCore
         Lease.Advance(now);
         effects.LogWork = log.HasWork;
         effects.NextWake = Math.Min(
-            Math.Min(consensus.Deadline, calls.NextDeadline),
+            Math.Min(Math.Min(consensus.Deadline, detector.NextDeadline), calls.NextDeadline),
             Math.Min(leaderHealth.NextTick, state.NextDeadline)
         );
     }

@@ -33,8 +33,8 @@ internal sealed record PeerForward(ForwardMessage Message) : ReplicaEvent;
 /// <summary>A chunk of a large frame arrived: the peer lives (P5).</summary>
 internal sealed record PeerHeard(MemberId Peer) : ReplicaEvent;
 
-/// <summary>The peer's connection was reset and its port refuses: its process died (E2).</summary>
-internal sealed record PeerDied(MemberId Peer) : ReplicaEvent;
+/// <summary>Another failure detector suspects the peer (E2). The simulator brings wrong ones in this way.</summary>
+internal sealed record PeerSilent(MemberId Peer) : ReplicaEvent;
 
 /// <summary>A channel to a peer came up (both directions are usable).</summary>
 internal sealed record PeerConnected(MemberId Peer, PeerChannel Channel) : ReplicaEvent;

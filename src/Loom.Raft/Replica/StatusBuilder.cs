@@ -54,6 +54,8 @@ internal sealed class StatusBuilder(
             LogTime = core.ClusterTime,
             ApplyHash = applyQueue.ApplyHash,
             NoQuorum = gate.NoQuorum,
+            IsCutOff = gate.IsCutOff,
+            IsElecting = core.Leader.IsNone && core.HasHadLeader && !gate.IsCutOff,
             Failure = effects.Failure?.Message,
             LogBytes = log.SizeBytes,
             Peers = rows,
@@ -62,6 +64,8 @@ internal sealed class StatusBuilder(
             MissingMembers = missing,
             MissingVoters = missing.FindAll(id => IsVoter(id) || core.Configuration.OutgoingVoters.Contains(id)),
             CutLinks = core.Role == RaftRole.Leader ? CutLinks() : [],
+            LastFailover = core.LastFailover,
+            NextFailover = core.NextFailover,
             CheckpointIndex = checkpoints.Index,
             QuarantinedAt = exchange.QuarantinedAt,
             StatesDifferAt = exchange.StatesDifferAt,
@@ -117,7 +121,7 @@ internal sealed class StatusBuilder(
         core.Role switch
         {
             RaftRole.Leader => NodeRole.Leader,
-            RaftRole.Candidate or RaftRole.PreCandidate => NodeRole.Candidate,
+            RaftRole.Candidate or RaftRole.PreCandidate when core.Leader.IsNone => NodeRole.Candidate,
             _ => core.Configuration.Find(options.Id)?.Role switch
             {
                 MemberRole.Standby or MemberRole.Suspended => NodeRole.Standby,

@@ -13,13 +13,16 @@ internal sealed record BetterLeader(MemberId Target, string Reason);
 /// </summary>
 /// <param name="preferred">Datacenters, the best first; empty: leadership follows the writes.</param>
 /// <param name="health">A voter must have been well for so long before it is preferred, ns.</param>
+/// <param name="electionTimeout">In ns.</param>
 /// <param name="members">What the leader sees of the members.</param>
-internal sealed class LeaderPlacement(IReadOnlyList<string> preferred, long health, MemberHealth members)
+internal sealed class LeaderPlacement(
+    IReadOnlyList<string> preferred,
+    long health,
+    long electionTimeout,
+    MemberHealth members
+)
 {
     private const long Second = 1_000_000_000;
-
-    /// <summary>A member that this leader does not hear, and others do, must be unheard for so long, in ns.</summary>
-    public const long CutTimeout = 10 * Second;
 
     /// <summary>After so many attempts that came to nothing the wait does not grow any more: about an hour.</summary>
     private const int MostAttempts = 6;
@@ -38,6 +41,12 @@ internal sealed class LeaderPlacement(IReadOnlyList<string> preferred, long heal
 
     /// <summary>The setting may change (E13).</summary>
     public IReadOnlyList<string> Preferred { get; set; } = preferred;
+
+    /// <summary>
+    /// A member that this leader does not hear, and others do, must be unheard for so long, in ns. By then the others have
+    /// missed the pings of a dead member too. And the callers of a live one are not yet refused (N5).
+    /// </summary>
+    public long CutTimeout => 9 * electionTimeout / 4;
 
     private long Wait => health << attempts;
 

@@ -124,9 +124,6 @@ internal interface IPeerEvents
     /// <summary>A chunk of a long message arrived (P5).</summary>
     void Heard(MemberId peer);
 
-    /// <summary>The connection broke and the port refuses (E2).</summary>
-    void ProcessDied(MemberId peer);
-
     /// <summary>Both directions of a channel are usable, or no longer.</summary>
     void ChannelChanged(MemberId peer, ChannelKind channel, bool up);
 

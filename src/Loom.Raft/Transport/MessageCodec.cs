@@ -5,9 +5,10 @@ namespace Loom.Raft.Transport;
 /// <summary>
 /// One consensus message as the body of a frame:
 /// <code>
-/// kind u8 | flags u8 (1 reject, 2 transfer, 4 promises) | from u64 | to u64 | term | index | logTerm | commit |
+/// kind u8 | flags u8 (1 reject, 2 transfer, 4 promise, 8 beat) | from u64 | to u64 | term | index | logTerm | commit |
 /// rejectHint | round (i64 each)
-///  | context u64 | incarnation u64 | entries u32 | { term i64 | kind u8 | clusterTime i64 | length u32 | body }*
+///  | context u64 | incarnation u64 | [promise i64] | [predecessors u64 | silence i64 | round trip i64]
+///  | entries u32 | { term i64 | kind u8 | clusterTime i64 | length u32 | body }*
 /// </code>
 /// The entries' indexes follow from the message's: they are consecutive. The frame has version and checksum.
 /// </summary>
@@ -15,13 +16,13 @@ internal static class MessageCodec
 {
     private const int EntryHeader = 8 + 1 + 8 + 4;
 
-    /// <summary>Bytes without entries.</summary>
+    /// <summary>Bytes without entries and optional fields.</summary>
     public const int FixedSize = 2 + 8 * 10 + 4;
 
     /// <summary>Exact encoded size: what the channel's queue counts (P5).</summary>
     public static int SizeOf(Message message)
     {
-        int size = FixedSize;
+        int size = FixedSize + (message.Promise > 0 ? 8 : 0) + (message.Beat is null ? 0 : 3 * 8);
         for (int i = 0; i < message.Entries.Count; i++)
         {
             size += EntryHeader + message.Entries[i].Body.Length;
@@ -32,7 +33,8 @@ internal static class MessageCodec
     public static void Encode(WireWriter writer, Message message)
     {
         writer.Byte((byte)message.Kind);
-        writer.Byte((byte)((message.Reject ? 1 : 0) | (message.Transfer ? 2 : 0) | (message.Promises ? 4 : 0)));
+        int optional = (message.Promise > 0 ? 4 : 0) | (message.Beat is null ? 0 : 8);
+        writer.Byte((byte)((message.Reject ? 1 : 0) | (message.Transfer ? 2 : 0) | optional));
         writer.UInt64(message.From.Value);
         writer.UInt64(message.To.Value);
         writer.Int64(message.Term);
@@ -43,6 +45,16 @@ internal static class MessageCodec
         writer.Int64(message.Round);
         writer.UInt64(message.Context);
         writer.UInt64(message.Incarnation);
+        if (message.Promise > 0)
+        {
+            writer.Int64(message.Promise);
+        }
+        if (message.Beat is { } beat)
+        {
+            writer.UInt64(beat.Predecessors);
+            writer.Int64(beat.Silence);
+            writer.Int64(beat.RoundTrip);
+        }
         EncodeEntries(writer, message.Entries);
     }
 
@@ -76,7 +88,7 @@ internal static class MessageCodec
             throw new WireException($"unknown message kind {kind}");
         }
         byte flags = reader.Byte();
-        if (flags > 7)
+        if (flags > 15)
         {
             throw new WireException($"unknown message flags {flags}");
         }
@@ -85,7 +97,6 @@ internal static class MessageCodec
             Kind = (MessageKind)kind,
             Reject = (flags & 1) != 0,
             Transfer = (flags & 2) != 0,
-            Promises = (flags & 4) != 0,
             From = new MemberId(reader.UInt64()),
             To = new MemberId(reader.UInt64()),
             Term = NotNegative(reader.Int64()),
@@ -96,6 +107,11 @@ internal static class MessageCodec
             Round = reader.Int64(),
             Context = reader.UInt64(),
             Incarnation = reader.UInt64(),
+            Promise = (flags & 4) == 0 ? 0 : Promised(reader.Int64()),
+            Beat =
+                (flags & 8) == 0
+                    ? null
+                    : new(reader.UInt64(), NotNegative(reader.Int64()), NotNegative(reader.Int64())),
         };
         int count = reader.Count(EntryHeader);
         if (count == 0)
@@ -138,6 +154,11 @@ internal static class MessageCodec
         return entries;
     }
 
+    private static long Promised(long duration) =>
+        duration > 0 && duration <= Model.ClusterSettings.LongestReadLease.Ticks * 100
+            ? duration
+            : throw new WireException($"a promise of {duration} ns");
+
     private static long NotNegative(long value) =>
-        value >= 0 ? value : throw new WireException($"{value} where a term or index belongs");
+        value >= 0 ? value : throw new WireException($"{value} where a term, index or time belongs");
 }

@@ -1,6 +1,4 @@
 using System.Net.Sockets;
-using Loom.Raft.Diagnostics;
-using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Transport;
 
@@ -8,7 +6,7 @@ namespace Loom.Raft.Transport;
 /// Everything about one peer: its sending channels, the connections it dialled to us, its health. A channel is up when both
 /// directions are.
 /// A peer's death shows first as the end of its incoming connection; then we knock once at its port, and if that
-/// refuses, its process is gone (E2).
+/// refuses, our own connections are dead too, and the next process must not wait for them.
 /// </summary>
 internal sealed class Peer : IDisposable
 {
@@ -23,7 +21,6 @@ internal sealed class Peer : IDisposable
     private readonly bool[] up = new bool[4];
     private readonly DelayLine? delay;
     private volatile PeerTarget target;
-    private bool deathSaid;
     private volatile bool stopping;
 
     public Peer(PeerTarget target, TransportContext context, TimeSpan testDelay, ulong seed)
@@ -163,13 +160,7 @@ internal sealed class Peer : IDisposable
     /// The connections there are now: what is learned of a process afterwards is said of those, and of none that came
     /// later.
     /// </summary>
-    public PeerConnections Connections()
-    {
-        lock (gate)
-        {
-            return new PeerConnections(incoming[(int)ChannelKind.Control], control.Current, forward.Current);
-        }
-    }
+    private (Socket? Control, Socket? Forward) Connections() => (control.Current, forward.Current);
 
     /// <summary>The peer is there, or has something new to hear: no more back-off.</summary>
     public void DialNow()
@@ -180,38 +171,10 @@ internal sealed class Peer : IDisposable
 
     public void OnSendingChanged(ChannelKind channel) => Publish(channel);
 
-    /// <summary>
-    /// The port refused after <paramref name="seen"/> was looked at. Unless a connection has come since: then a new
-    /// process is there, and the old one's death is no news.
-    /// </summary>
-    public void OnProcessDied(in PeerConnections seen)
-    {
-        // Under the lock, as in Publish: "up" of a new process must not reach the owner before "died" of the old one.
-        lock (gate)
-        {
-            if (
-                stopping
-                || deathSaid
-                || IsNewer(incoming[(int)ChannelKind.Control], seen.Incoming)
-                || IsNewer(control.Current, seen.Control)
-            )
-            {
-                return;
-            }
-            deathSaid = true;
-            context.Events.ProcessDied(Target.Id);
-        }
-        context.Log.LogWarning(
-            RaftEvents.PeerEnded,
-            "Member {Peer}: its connection broke and its port refuses, so its process has ended",
-            Target.Title
-        );
-    }
-
     /// <summary>Ends all connections that there are now; both sides dial again.</summary>
     public void HangUp()
     {
-        PeerConnections seen = Connections();
+        (Socket? Control, Socket? Forward) seen = Connections();
         control.Break(seen.Control);
         forward.Break(seen.Forward);
         HangUpIncoming();
@@ -248,7 +211,7 @@ internal sealed class Peer : IDisposable
 
     private void Knock()
     {
-        PeerConnections seen = Connections();
+        (Socket? Control, Socket? Forward) seen = Connections();
         try
         {
             // A refusal at an address where the peer never responded says nothing of its process.
@@ -258,17 +221,14 @@ internal sealed class Peer : IDisposable
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
         {
-            OnProcessDied(seen);
             control.Break(seen.Control);
             forward.Break(seen.Forward);
         }
         catch (Exception e) when (e is SocketException or RaftException)
         {
-            // Unreachable or unresolvable: it may live, so nothing is said of it.
+            // Unreachable or unresolvable: it may live, so its connections stay.
         }
     }
-
-    private static bool IsNewer(Socket? now, Socket? seen) => now is not null && !ReferenceEquals(now, seen);
 
     private void Publish(ChannelKind channel)
     {
@@ -282,10 +242,6 @@ internal sealed class Peer : IDisposable
                 return;
             }
             up[(int)channel] = now;
-            if (now && channel == ChannelKind.Control)
-            {
-                deathSaid = false;
-            }
             context.Events.ChannelChanged(Target.Id, channel, now);
         }
     }
@@ -329,6 +285,3 @@ internal sealed class Peer : IDisposable
         }
     }
 }
-
-/// <summary>The connections of a peer at one moment; null where there was none.</summary>
-internal readonly record struct PeerConnections(Socket? Incoming, Socket? Control, Socket? Forward);

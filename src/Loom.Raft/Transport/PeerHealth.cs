@@ -1,30 +1,24 @@
-using DotNext.Diagnostics;
+using Loom.Raft.Consensus;
 using Loom.Raft.Model;
 
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Round-trip time, clock and suspicion of one peer; no vote depends on it. Fed by
-/// pings, which come at a fixed rate whatever else travels: the accrual detector estimates their spacing. Takes time as
-/// an argument.
+/// Round-trip time, clock and suspicion of one peer. Fed by pings, which travel between all members at a fixed rate. They
+/// are too rare for a failover: that goes by heartbeats (Replica/FailureDetector). Takes time as an argument.
 /// </summary>
-internal sealed class PeerHealth
+internal sealed class PeerHealth(long pingInterval)
 {
-    private const double Threshold = 8;
+    private const long Never = long.MinValue;
 
     private readonly object gate = new();
-    private readonly PhiAccrualFailureDetector detector;
+    private readonly SilenceDetector pings = new(pingInterval, pingInterval / 2);
     private readonly ClockComparison clocks = new();
+    private readonly long[] roundTrips = new long[4];
+    private int pongs;
+    private long pingAt = Never;
+    private long answeredPingAt = Never;
     private double rtt = double.NaN;
-    private bool heard;
-
-    public PeerHealth(long pingInterval)
-    {
-        TimeSpan interval = TimeSpan.FromTicks(pingInterval / 100);
-        // MinStdDeviation of half an interval: the default of 500 ms took 3.6 s to suspect a peer that beats every 100
-        // ms.
-        detector = new PhiAccrualFailureDetector(interval) { Threshold = Threshold, MinStdDeviation = interval / 2 };
-    }
 
     public double RttMilliseconds
     {
@@ -52,15 +46,8 @@ internal sealed class PeerHealth
     {
         lock (gate)
         {
-            heard = true;
-            Timestamp stamp = StampOf(now);
-            // A detector over its threshold ignores every further beat: it has to forget first, or the peer stays
-            // suspect for ever.
-            if (detector.GetValue(stamp) >= Threshold)
-            {
-                detector.Reset();
-            }
-            detector.ReportHeartbeat(stamp);
+            pings.Learn(pingAt == Never ? pingInterval : now - pingAt);
+            pingAt = now;
         }
     }
 
@@ -73,6 +60,20 @@ internal sealed class PeerHealth
         {
             clocks.Add(pong, now);
             rtt = double.IsNaN(rtt) ? sample : rtt + (sample - rtt) / 4;
+            pongs = (pongs + 1) % roundTrips.Length;
+            (roundTrips[pongs], answeredPingAt) = (now - pong.Echo, pong.Echo);
+        }
+    }
+
+    /// <summary>The longest of the last four round trips, and of the one under way, in ns. A link that loses packets looks far.</summary>
+    public long WorstRoundTrip(long now)
+    {
+        lock (gate)
+        {
+            long underWay = now - answeredPingAt - pingInterval;
+            return answeredPingAt == Never || underWay > 2 * pingInterval
+                ? QuorumRoundTrip.Unknown
+                : Math.Max(roundTrips.Max(), underWay);
         }
     }
 
@@ -81,9 +82,7 @@ internal sealed class PeerHealth
     {
         lock (gate)
         {
-            return heard ? Math.Min(100, detector.GetValue(StampOf(now))) : 0;
+            return pingAt == Never ? 0 : Math.Min(100, pings.Suspicion(Math.Max(0, now - pingAt)));
         }
     }
-
-    private static Timestamp StampOf(long now) => new(TimeSpan.FromTicks(now / 100));
 }

@@ -132,6 +132,12 @@ internal sealed class PeerTransport : IDisposable
 
     public Model.ClockReading ClockOf(MemberId id) => Find(id)?.Health.Clock ?? default;
 
+    /// <inheritdoc cref="PeerHealth.WorstRoundTrip"/>
+    public long RoundTripTo(MemberId id) =>
+        Find(id) is { } peer && peer.IsUp(ChannelKind.Control)
+            ? peer.Health.WorstRoundTrip(context.Now())
+            : QuorumRoundTrip.Unknown;
+
     /// <summary>Connected, round trip in ms (NaN: unknown), suspicion.</summary>
     public (bool Connected, double Rtt, double Suspicion) StatusOf(MemberId id) =>
         Find(id) is { } peer

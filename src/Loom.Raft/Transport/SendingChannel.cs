@@ -176,18 +176,16 @@ internal sealed class SendingChannel : IDisposable
     private void Run()
     {
         int failures = 0;
-        bool wasUp = false;
         while (!stopping)
         {
             long upSince = 0;
             ChannelWire? wire = null;
-            PeerConnections seen = peer.Connections();
             long begun = context.Now();
             try
             {
                 wire = Dial();
                 upSince = context.Now();
-                connected = wasUp = true;
+                connected = true;
                 reachedAt = Place;
                 peer.OnSendingChanged(kind);
                 complaints.Forget();
@@ -195,18 +193,6 @@ internal sealed class SendingChannel : IDisposable
             }
             catch (SocketException e) when (upSince == 0)
             {
-                // The connection was there, and now the port refuses: no process listens, so the peer's process is gone
-                // (E2). This is reported once per loss.
-                if (
-                    wasUp
-                    && kind == ChannelKind.Control
-                    && e.SocketErrorCode == SocketError.ConnectionRefused
-                    && reachedAt?.SequenceEqual(Place) == true
-                )
-                {
-                    peer.OnProcessDied(seen);
-                }
-                wasUp = false;
                 // A member that joins reads in its log of members that had no address yet.
                 if (Place.Count > 0)
                 {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.IO.Hashing;
 using System.Text;
 using Loom.Store;
@@ -165,10 +166,18 @@ internal sealed class DemoApplication : IAsyncDisposable
     /// <summary>It is not cancelled with the demo's traffic: the last writes get their responses too.</summary>
     private async Task TransactAsync(Transaction transaction)
     {
-        TransactionResult result = await client.TransactAsync(transaction);
-        if (result.Succeeded)
+        long began = Stopwatch.GetTimestamp();
+        try
         {
-            ledger.Acknowledge([.. Writes(transaction, result.Revision.Number)]);
+            TransactionResult result = await client.TransactAsync(transaction);
+            if (result.Succeeded)
+            {
+                ledger.Acknowledge([.. Writes(transaction, result.Revision.Number)]);
+            }
+        }
+        finally
+        {
+            ledger.NoteWait(site, Stopwatch.GetElapsedTime(began));
         }
     }
 

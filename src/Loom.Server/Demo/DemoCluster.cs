@@ -68,6 +68,15 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
         }
     }
 
+    /// <inheritdoc cref="DemoNode.Silence"/>
+    public void SilenceDatacenter(string datacenter, int seconds)
+    {
+        foreach (DemoNode node in In(datacenter))
+        {
+            node.Silence(seconds);
+        }
+    }
+
     public void StartDatacenter(string datacenter)
     {
         foreach (DemoNode node in In(datacenter).Where(n => !n.IsRunning))

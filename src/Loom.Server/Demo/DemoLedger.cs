@@ -16,6 +16,7 @@ internal sealed class DemoLedger
 {
     private readonly Lock gate = new();
     private readonly List<AcknowledgedWrite> writes = [];
+    private readonly Dictionary<string, TimeSpan> slowest = [];
     private AcknowledgedWrite? newest;
     private long lastAcknowledged;
     private double longestPause;
@@ -66,6 +67,28 @@ internal sealed class DemoLedger
             Acknowledged++;
             writes.AddRange(batch);
             newest = batch[0];
+        }
+    }
+
+    /// <summary>A write of this datacenter's application has ended, in any way.</summary>
+    public void NoteWait(string datacenter, TimeSpan wait)
+    {
+        lock (gate)
+        {
+            slowest[datacenter] =
+                wait > slowest.GetValueOrDefault(datacenter) ? wait : slowest.GetValueOrDefault(datacenter);
+        }
+    }
+
+    /// <summary>The longest wait of a write outside of one datacenter, in ms, since the last call.</summary>
+    public double TakeSlowest(string except)
+    {
+        lock (gate)
+        {
+            double longest = slowest.Where(one => one.Key != except).Max(one => (double?)one.Value.TotalMilliseconds)
+                ?? 0;
+            slowest.Clear();
+            return longest;
         }
     }
 

@@ -25,6 +25,7 @@ internal sealed class DemoNode(
 
     // Only ever a process that was started; looked at by pollers while keys and the script start and kill.
     private Process? process;
+    private bool isSilent;
 
     public string Name => name;
 
@@ -56,7 +57,7 @@ internal sealed class DemoNode(
         {
             lock (gate)
             {
-                return process is { HasExited: false };
+                return process is { HasExited: false } && !isSilent;
             }
         }
     }
@@ -105,6 +106,11 @@ internal sealed class DemoNode(
         next.ErrorDataReceived += (_, line) => Remember(line.Data);
         lock (gate)
         {
+            if (isSilent)
+            {
+                Kill();
+            }
+
             if (process is { HasExited: false })
             {
                 next.Dispose();
@@ -130,6 +136,8 @@ internal sealed class DemoNode(
                 running.Kill();
                 running.WaitForExit(5000);
             }
+
+            isSilent = false;
         }
     }
 
@@ -149,6 +157,19 @@ internal sealed class DemoNode(
                 );
                 Process.Start("/bin/sh", ["-c", script]).Dispose();
             }
+        }
+    }
+
+    /// <summary>
+    /// As if its machine had lost power: the process does nothing more, and its connections get no reset. It is killed when
+    /// it starts again, which must be within these seconds. Windows cannot stop a process, so there it is killed at once.
+    /// </summary>
+    public void Silence(int seconds)
+    {
+        lock (gate)
+        {
+            isSilent = true;
+            (OperatingSystem.IsWindows() ? Kill : (Action)(() => Freeze(seconds)))();
         }
     }
 

@@ -130,6 +130,7 @@ internal static class DemoProgram
                     ["acknowledged"] = result.Acknowledged,
                     ["lost"] = audit.Lost,
                     ["longest_pause_ms"] = Math.Round(result.LongestPauseMilliseconds),
+                    ["slowest_caller_ms"] = result.SlowestCallerMilliseconds,
                     ["replicas_equal"] = audit.ReplicasEqual,
                     ["unknown"] = result.Unknown,
                     ["local_reads"] = result.LocalReads,

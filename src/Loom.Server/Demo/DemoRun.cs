@@ -6,7 +6,7 @@ namespace Loom.Server.Demo;
 
 /// <summary>
 /// The demo's timeline: all up, read leases are turned on, traffic in every datacenter; one node freezes with its worker; after a third of the time
-/// the leader's datacenter is killed; after two thirds it comes back. At the end traffic stops, every datacenter is
+/// the leader's datacenter dies in silence; after two thirds it comes back. At the end traffic stops, every datacenter is
 /// revived, all jobs must end, and the audit holds the replicas to what was acknowledged.
 /// </summary>
 internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoView view) : IAsyncDisposable
@@ -21,6 +21,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
     private readonly Stopwatch clock = new();
     private string phase = "starting";
     private string pageUrl = "";
+    private double slowestCaller;
     private volatile bool paused;
     private volatile bool quit;
 
@@ -69,6 +70,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             ledger.LocalReads,
             ledger.LongestPauseMilliseconds,
             killed,
+            slowestCaller,
             audit,
             jobs,
             readTimes,
@@ -112,11 +114,16 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         if (!quit)
         {
             killed = await page.DoomedDatacenterAsync(token);
-            view.Event($"killing {killed}, which holds the leader: kill -9, both processes with their workers");
+            view.Event(
+                $"{killed} holds the leader, and dies in silence: its processes stop, and no connection is reset"
+            );
             phase = $"{killed} is dead";
-            cluster.KillDatacenter(killed);
+            _ = ledger.TakeSlowest(except: killed);
+            cluster.SilenceDatacenter(killed, (int)options.Seconds);
             Task<string> elected = cluster.LeaderDatacenterAsync(token);
             await UntilAsync(total * 0.66, token);
+            slowestCaller = Math.Round(ledger.TakeSlowest(except: killed));
+            view.Event($"the slowest caller in the other datacenters has waited {slowestCaller} ms");
             view.Event(
                 $"{killed} comes back and catches up; {(elected.IsCompletedSuccessfully ? elected.Result : "no datacenter")} leads"
             );
@@ -267,6 +274,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 /// <param name="LocalReads">Reads served by local replicas.</param>
 /// <param name="LongestPauseMilliseconds">Longest time without an acknowledged write, over all applications.</param>
 /// <param name="Killed">The datacenter that the script killed; null: it was quit before.</param>
+/// <param name="SlowestCallerMilliseconds">The longest wait of a write in another datacenter, while that one was dead.</param>
 /// <param name="Audit">What the audit found.</param>
 /// <param name="Jobs">What became of the jobs.</param>
 /// <param name="ReadTimes">The time of a linearizable read in each datacenter.</param>
@@ -277,6 +285,7 @@ internal sealed record DemoResult(
     long LocalReads,
     double LongestPauseMilliseconds,
     string? Killed,
+    double SlowestCallerMilliseconds,
     AuditResult Audit,
     JobAuditResult Jobs,
     IReadOnlyList<ReadTime> ReadTimes,

@@ -22,5 +22,6 @@ internal static class JournalEvents
     public static readonly EventId MemberChangeAsked = new(3412, nameof(MemberChangeAsked));
     public static readonly EventId JournalNotKept = new(3413, nameof(JournalNotKept));
     public static readonly EventId SettingChanged = new(3414, nameof(SettingChanged));
+    public static readonly EventId FailedOver = new(3415, nameof(FailedOver));
     public static readonly EventId BackupOpened = new(3421, nameof(BackupOpened));
 }

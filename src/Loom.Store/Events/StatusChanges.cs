@@ -14,6 +14,7 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
     // Only a member that was connected can be lost: at a start none is connected yet.
     private readonly Dictionary<MemberId, bool> connected = [];
     private Configuration? members;
+    private Failover? failover;
     private long ledTerm;
     private bool noQuorum;
 
@@ -34,6 +35,7 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
         members = configuration;
         CheckPeers(status, configuration);
         CheckLeader(status, configuration);
+        CheckFailover(status.LastFailover, configuration);
     }
 
     private static string Title(Member member) =>
@@ -60,6 +62,26 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
         }
 
         noQuorum = status.NoQuorum;
+    }
+
+    private void CheckFailover(Failover? last, Configuration configuration)
+    {
+        if (last is null || last == failover)
+        {
+            return;
+        }
+
+        const long Millisecond = 1_000_000;
+        failover = last;
+        log.LogWarning(
+            JournalEvents.FailedOver,
+            "This member has taken over from {Former} in {Milliseconds} ms: {Notice} ms to notice, {Election} ms to elect, {Commit} ms to the first commit",
+            configuration.Find(last.Former) is { } former ? Title(former) : last.Former.ToString(),
+            (last.Notice + last.Election + last.Commit) / Millisecond,
+            last.Notice / Millisecond,
+            last.Election / Millisecond,
+            last.Commit / Millisecond
+        );
     }
 
     private void CheckPeers(RaftNodeStatus status, Configuration configuration)

@@ -42,7 +42,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request,
     private static string? WriteRefusal(RaftNodeStatus? raft) =>
         raft is null
             ? Readiness.NotOpen
-            : Readiness.QuorumRefusal(raft) ?? (raft.Leader.IsNone ? Readiness.NoLeader : null);
+            : Readiness.QuorumRefusal(raft) ?? (raft.ExpectsLeader ? null : Readiness.NoLeader);
 
     private async Task<string?> ReadyRefusalAsync(RaftNodeStatus? raft, CancellationToken cancellationToken)
     {

@@ -126,6 +126,12 @@ internal sealed record MemberReport
     /// <summary>On the leader: what the autopilot does now, and why.</summary>
     public string? Autopilot { get; set; }
 
+    /// <summary>On the leader: the member that would take over from it. 0: no quorum would be left, or that is not measured yet.</summary>
+    public ulong SuccessorId { get; set; }
+
+    /// <summary>With a <see cref="SuccessorId"/>: how long writes would pause if the leader died in silence now.</summary>
+    public long FailoverMilliseconds { get; set; }
+
     /// <summary>Each member of the configuration, this one too.</summary>
     public IReadOnlyList<ClusterMember> Members { get; set; } = [];
 

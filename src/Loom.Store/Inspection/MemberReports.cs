@@ -55,6 +55,8 @@ internal static class MemberReports
             Placement = status.Placement,
             PlacementGoal = cluster.Goal == PlacementGoal.TwoDatacenters ? "two-datacenters" : "majority",
             Autopilot = raft.Autopilot,
+            SuccessorId = raft.NextFailover?.Successor.Value ?? 0,
+            FailoverMilliseconds = raft.NextFailover?.Pause / 1_000_000 ?? 0,
             Members = [.. cluster.Members.Select(member => Describe(member, raft, port))],
         };
     }

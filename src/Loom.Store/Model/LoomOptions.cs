@@ -91,8 +91,8 @@ public sealed class LoomOptions
     public TimeSpan HeartbeatInterval { get; set; }
 
     /// <summary>
-    /// A follower campaigns after one to two of these without a leader. At least 5 heartbeats. Default 1 s; 5 ms to
-    /// 50 s.
+    /// The longest silence of a leader before the members elect another. They measure their links, and act sooner on a
+    /// steady one. At least 5 heartbeats. Default 1 s; 5 ms to 50 s.
     /// </summary>
     public TimeSpan ElectionTimeout { get; set; }
 
@@ -135,9 +135,9 @@ public sealed class LoomOptions
 
     /// <summary>
     /// A member that reads takes a lease, and then serves linearizable reads without the network. Each write waits
-    /// until the holders have received it. A lease lasts one <see cref="ElectionTimeout"/>, and a dead holder delays
-    /// writes for that long, once. It is the first value of the setting "read-leases", if all members have it. Default
-    /// false.
+    /// until the holders have received it. A dead holder delays writes once, until its lease ends. That is about 0.4 s, and
+    /// at most one <see cref="ElectionTimeout"/>. It is the first value of the setting "read-leases", if all members have
+    /// it. Default false.
     /// </summary>
     public bool ReadLeases { get; set; }
 

@@ -356,7 +356,7 @@ internal sealed class RandomNetwork
         {
             if (i != node)
             {
-                Step(i, new PeerProcessDied(nodes[node].Id));
+                Step(i, new PeerSuspected(nodes[node].Id, IsDisconnected: true));
             }
         }
     }

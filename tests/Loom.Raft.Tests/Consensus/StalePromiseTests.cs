@@ -42,7 +42,8 @@ internal sealed class StalePromiseTests
         Run(b, 300, m => !Touches(m, a));
         Assert.That((b.Core.Role, b.Core.Commit), Is.EqualTo((RaftRole.Leader, 3L)));
         Step(b, new TruncateLog(2));
-        Step(b, new PeerProcessDied(a.Id));
+        Step(b, new PeerSuspected(a.Id, IsDisconnected: true));
+        Step(b, Wake.Instance);
         a.Restart(now);
 
         // A's match reaches B's base. The appends that would cut its log are slow. C is cut off.

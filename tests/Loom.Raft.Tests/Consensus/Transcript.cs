@@ -8,14 +8,14 @@ namespace Loom.Raft.Tests.Consensus;
 /// Runs one transcript in the manner of etcd-io/raft: blocks of commands, <c>----</c>, and what they caused. Members
 /// are numbers, times are milliseconds.
 /// <code>
-/// cluster VOTERS [STANDBYS]      E = 1000 ms, heartbeat 100 ms; options: window=N (appends in flight), append=BYTES, uncommitted=BYTES, pin=MS, outsiders=N (run, but are no members yet)
+/// cluster VOTERS [STANDBYS]      E = 1000 ms, heartbeat 100 ms; options: window=N (appends in flight), append=BYTES, uncommitted=BYTES, pin=MS, headstart=MS (default 0), outsiders=N (run, but are no members yet)
 /// time MS                        lets time pass; nobody is woken
 /// wake N                         wakes a member; "elect N" lets 2E pass first, so that it campaigns
 /// flush N                        completes the flush of what it wrote
-/// deliver | deliver A B          delivers all that flies, or all from A to B, once
+/// deliver | deliver A B [COUNT]  delivers all that flies, or all from A to B, or the first of them, once
 /// drop | drop A B                loses it
 /// settle                         flushes and delivers until nothing moves; quiet: prints only what changed
-/// propose N BODY… | flood N COUNT BYTES | config N URL | read N CONTEXT | transfer N TARGET | died N PEER | restart N
+/// propose N BODY… | flood N COUNT BYTES | config N URL | read N CONTEXT | transfer N TARGET | suspect N PEER | disconnected N PEER | restart N
 /// | mayvote N yes|no truncate N INDEX               entries up to there leave the log
 /// capture NAME N | install N NAME   takes a snapshot of what is committed at a member; gives it to a member
 /// members N MEMBER…              proposes a configuration of these members: 2v voter, 4s standby, 5l learner
@@ -134,8 +134,9 @@ internal sealed class Transcript
             case "transfer":
                 Step(words[1], new TransferLeadership(new MemberId((ulong)Number(words[2]))));
                 break;
-            case "died":
-                Step(words[1], new PeerProcessDied(new MemberId((ulong)Number(words[2]))));
+            case "disconnected" or "suspect":
+                Step(words[1], new PeerSuspected(new MemberId((ulong)Number(words[2])), words[0] == "disconnected"));
+                Step(words[1], Wake.Instance);
                 break;
             case "restart":
                 Node(words[1]).Restart(now);
@@ -217,6 +218,7 @@ internal sealed class Transcript
                         AppendBytes = Option("append", 256 << 10),
                         UncommittedBytes = Option("uncommitted", 64 << 20),
                         SnapshotPinNanoseconds = Option("pin", 600_000) * Millisecond,
+                        HeadStartNanoseconds = Option("headstart", 0) * Millisecond,
                         FoundNoLeader = Option("leaderless", 0) == 1,
                     },
                     now
@@ -245,6 +247,7 @@ internal sealed class Transcript
         List<Message> taken = flying.FindAll(m =>
             words.Length < 3 || ($"{m.From}" == words[1] && $"{m.To}" == words[2])
         );
+        taken = words.Length > 3 ? taken[..(int)Number(words[3])] : taken;
         flying.RemoveAll(taken.Contains);
         return taken;
     }

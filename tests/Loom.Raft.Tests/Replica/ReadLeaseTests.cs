@@ -202,6 +202,21 @@ public sealed class ReadLeaseTests
     }
 
     [Test]
+    public void A_lease_ends_with_its_term()
+    {
+        Hold(standby);
+        Message later = new()
+        {
+            Kind = MessageKind.Heartbeat,
+            From = cluster.Follower.Id,
+            To = standby.Id,
+            Term = leader.Replica.Core.Term + 1,
+        };
+        standby.Handle(new PeerMessage(later));
+        Assert.That(IsHeld(standby), Is.False);
+    }
+
+    [Test]
     public void A_configuration_commits_only_after_the_lease_of_a_holder_that_misses_the_recall()
     {
         Hold(standby);

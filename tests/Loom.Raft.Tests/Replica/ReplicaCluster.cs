@@ -18,13 +18,15 @@ internal sealed class ReplicaCluster
 
     private readonly PriorityQueue<Action, (long Time, long Order)> queue = new();
     private readonly SortedSet<(int, int)> cut = [];
+    private readonly Dictionary<(int, int), long> lastArrival = [];
     private long order;
 
     public ReplicaCluster(
         int voters,
         int standbys = 0,
         Func<ReplicaOptions, ReplicaOptions>? configure = null,
-        int maxSessions = SessionTable.MaxSessions
+        int maxSessions = SessionTable.MaxSessions,
+        string[]? datacenters = null
     )
     {
         MaxSessions = maxSessions;
@@ -37,7 +39,7 @@ internal sealed class ReplicaCluster
                     new MemberId((ulong)i + 1),
                     1,
                     $"m{i}",
-                    $"dc{i}",
+                    datacenters?[i] ?? $"dc{i}",
                     i < voters ? MemberRole.Voter : MemberRole.Standby,
                     [$"http://m{i}:1"],
                     []
@@ -80,6 +82,9 @@ internal sealed class ReplicaCluster
 
     /// <summary>True: the message is lost. Seen once per message, in sending order.</summary>
     public Func<int, int, object, bool> Lose { get; set; } = (_, _, _) => false;
+
+    /// <summary>How long a message takes from one member to another, ns. No message overtakes another.</summary>
+    public Func<int, int, long> Delay { get; set; } = (_, _) => Millisecond;
 
     public ReplicaNode? Leader =>
         Nodes.Where(n => n.Alive && n.Replica.Core.Role == RaftRole.Leader).MaxBy(n => n.Replica.Core.Term);
@@ -142,7 +147,9 @@ internal sealed class ReplicaCluster
             return;
         }
 
-        Schedule(Millisecond, () =>
+        long arrival = Math.Max(Now + Delay(from, target), lastArrival.GetValueOrDefault((from, target)));
+        lastArrival[(from, target)] = arrival;
+        Schedule(arrival - Now, () =>
         {
             if (!cut.Contains((from, target)))
             {
@@ -267,7 +274,7 @@ internal sealed class ReplicaCluster
         foreach (ReplicaNode other in Nodes.Where(n => n.Alive))
         {
             other.Handle(new PeerDisconnected(node.Id, PeerChannel.Forward));
-            other.Handle(new PeerDied(node.Id));
+            other.Handle(new PeerDisconnected(node.Id, PeerChannel.Control));
         }
     }
 
@@ -287,7 +294,10 @@ internal sealed class ReplicaCluster
     {
         foreach (ReplicaNode other in Nodes.Where(n => n != node && n.Alive && node.Alive))
         {
-            node.Handle(new PeerConnected(other.Id, PeerChannel.Forward));
+            node.Handle(
+                new PeerConnected(other.Id, PeerChannel.Control),
+                new PeerConnected(other.Id, PeerChannel.Forward)
+            );
         }
     }
 }
@@ -332,6 +342,7 @@ internal sealed class ReplicaNode
             Self = Id,
             Incarnation = incarnation,
             Seed = (ulong)number + 1,
+            RoundTripTo = id => cluster.Delay(number, (int)id.Value - 1) + cluster.Delay((int)id.Value - 1, number),
         };
         RaftCore core = new(
             coreOptions,
@@ -376,6 +387,9 @@ internal sealed class ReplicaNode
     public List<ReadCompletion> Reads { get; } = [];
 
     public List<TransferCompletion> Transfers { get; } = [];
+
+    /// <summary>Until this time the process takes no event. Then its timer comes first, and the rest a moment later.</summary>
+    public long PausedUntil { get; set; }
 
     public bool HoldApplier { get; set; }
 
@@ -437,6 +451,12 @@ internal sealed class ReplicaNode
     {
         if (!Alive)
         {
+            return;
+        }
+
+        if (cluster.Now < PausedUntil)
+        {
+            cluster.Schedule(PausedUntil - cluster.Now + (events is [Awake] ? 0 : 1000), () => Handle(events));
             return;
         }
 

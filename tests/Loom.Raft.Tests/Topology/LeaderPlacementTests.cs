@@ -34,24 +34,24 @@ public sealed class LeaderPlacementTests
 
     [Test]
     public void Without_an_order_and_without_writes_the_leader_stays() =>
-        Assert.That(After(new([], 60 * Second, members), 900), Is.Null);
+        Assert.That(After(new([], 60 * Second, Second, members), 900), Is.Null);
 
     [Test]
     public void The_leader_moves_to_the_first_datacenter_once_its_voter_has_been_well_for_a_minute()
     {
-        LeaderPlacement placement = new(["south", "east"], 60 * Second, members);
+        LeaderPlacement placement = new(["south", "east"], 60 * Second, Second, members);
         Assert.That(After(placement, 60), Is.Null);
         Assert.That(After(placement, 1)?.Target.Value, Is.EqualTo(3));
     }
 
     [Test]
     public void A_datacenter_that_comes_later_in_the_order_does_not_attract_it() =>
-        Assert.That(After(new(["east", "south"], 60 * Second, members), 900), Is.Null);
+        Assert.That(After(new(["east", "south"], 60 * Second, Second, members), 900), Is.Null);
 
     [Test]
     public void A_voter_that_comes_and_goes_does_not_lead()
     {
-        LeaderPlacement placement = new(["south"], 60 * Second, members);
+        LeaderPlacement placement = new(["south"], 60 * Second, Second, members);
         for (int i = 0; i < 20; i++)
         {
             Assert.That(After(placement, 50), Is.Null);
@@ -65,7 +65,7 @@ public sealed class LeaderPlacementTests
     [Test]
     public void Where_leadership_comes_back_the_next_attempt_waits_twice_as_long()
     {
-        LeaderPlacement placement = new(["south"], 60 * Second, members);
+        LeaderPlacement placement = new(["south"], 60 * Second, Second, members);
         foreach (int wait in new[] { 60, 120, 240 })
         {
             Assert.That(After(placement, wait), Is.Null);
@@ -78,7 +78,7 @@ public sealed class LeaderPlacementTests
     [Test]
     public void A_voter_that_hears_less_than_the_leader_does_not_lead()
     {
-        LeaderPlacement placement = new(["south"], 60 * Second, members);
+        LeaderPlacement placement = new(["south"], 60 * Second, Second, members);
         hears = 0b101;
         Assert.That(After(placement, 900), Is.Null);
     }
@@ -86,7 +86,7 @@ public sealed class LeaderPlacementTests
     [Test]
     public void Leadership_follows_two_thirds_of_the_writes_of_five_minutes()
     {
-        LeaderPlacement placement = new([], 60 * Second, members);
+        LeaderPlacement placement = new([], 60 * Second, Second, members);
         Assert.That(After(placement, 1), Is.Null);
         (writes[new MemberId(1)], writes[new MemberId(2)]) = (100, 250);
         Assert.That(After(placement, 298), Is.Null);
@@ -97,7 +97,7 @@ public sealed class LeaderPlacementTests
     [TestCase(1, 200, TestName = "too few writes to matter")]
     public void Leadership_stays(int here, int west)
     {
-        LeaderPlacement placement = new([], 60 * Second, members);
+        LeaderPlacement placement = new([], 60 * Second, Second, members);
         Assert.That(After(placement, 1), Is.Null);
         (writes[new MemberId(1)], writes[new MemberId(2)]) = (here, west);
         Assert.That(After(placement, 302), Is.Null);
@@ -106,9 +106,9 @@ public sealed class LeaderPlacementTests
     [Test]
     public void A_leader_that_has_lost_a_member_gives_way_to_a_voter_that_hears_all()
     {
-        LeaderPlacement placement = new([], 60 * Second, members);
+        LeaderPlacement placement = new([], 60 * Second, Second, members);
         peers[3] = (now, All);
-        for (int i = 0; i < 9; i++)
+        for (int i = 0; i < 2; i++)
         {
             Assert.That(Cut(placement, All), Is.Null, "a short cut moves nothing");
         }
@@ -120,7 +120,7 @@ public sealed class LeaderPlacementTests
     [Test]
     public void A_voter_that_is_connected_and_says_nothing_moves_no_leader()
     {
-        LeaderPlacement placement = new([], 60 * Second, members);
+        LeaderPlacement placement = new([], 60 * Second, Second, members);
         for (int i = 0; i < 60; i++)
         {
             now += Second;
@@ -133,7 +133,7 @@ public sealed class LeaderPlacementTests
     [Test]
     public void A_hand_over_that_fails_is_not_tried_again_at_once()
     {
-        LeaderPlacement placement = new(["south"], 60 * Second, members);
+        LeaderPlacement placement = new(["south"], 60 * Second, Second, members);
         Assert.That(After(placement, 61)?.Target.Value, Is.EqualTo(3));
         Assert.That(After(placement, 119), Is.Null);
         Assert.That(After(placement, 1)?.Target.Value, Is.EqualTo(3));
@@ -144,7 +144,7 @@ public sealed class LeaderPlacementTests
     [TestCase(0b000UL, TestName = "a voter has not yet reported what it hears")]
     public void A_leader_that_has_lost_a_member_stays(ulong hears)
     {
-        LeaderPlacement placement = new([], 60 * Second, members);
+        LeaderPlacement placement = new([], 60 * Second, Second, members);
         for (int i = 0; i < 60; i++)
         {
             Assert.That(Cut(placement, hears), Is.Null);

@@ -14,7 +14,8 @@ internal sealed class ChannelEvents : IPeerEvents
     private int heard;
     private volatile Exception? failure;
 
-    public BlockingCollection<MemberId> Died { get; } = [];
+    /// <summary>The peers whose control channel has gone down.</summary>
+    public BlockingCollection<MemberId> Disconnected { get; } = [];
 
     public int HeardCount => heard;
 
@@ -57,9 +58,13 @@ internal sealed class ChannelEvents : IPeerEvents
 
     public void Heard(MemberId peer) => Interlocked.Increment(ref heard);
 
-    public void ProcessDied(MemberId peer) => Died.Add(peer);
-
-    public void ChannelChanged(MemberId peer, ChannelKind channel, bool up) { }
+    public void ChannelChanged(MemberId peer, ChannelKind channel, bool up)
+    {
+        if (channel == ChannelKind.Control && !up)
+        {
+            Disconnected.Add(peer);
+        }
+    }
 
     /// <summary>What is done with a bulk channel that was dialled; nothing: it is closed.</summary>
     public Action<BulkConnection> OnServe { get; set; } = static _ => { };

@@ -117,14 +117,14 @@ public sealed class ChannelTests
         );
     }
 
-    /// <summary>E2: the peer's sockets are gone and its port refuses. Silence would tell only after ten minutes.</summary>
+    /// <summary>E2: the peer's sockets are gone. Silence would tell only after ten minutes.</summary>
     [Test]
     public void The_death_of_a_peer_is_reported_at_once()
     {
         using Pair pair = new(new ChannelSettings { SilenceLimit = 600_000_000_000 });
         pair.WaitUntilUp();
         pair.West.Dispose();
-        Assert.That(pair.EastEvents.Died.TryTake(out MemberId died, 60_000));
+        Assert.That(pair.EastEvents.Disconnected.TryTake(out MemberId died, 60_000));
         Assert.That(died, Is.EqualTo(West));
     }
 
@@ -169,7 +169,7 @@ public sealed class ChannelTests
         }
         pair.East.Send(Heartbeat(5));
         Assert.That(pair.WestEvents.Take(1)[0].Commit, Is.EqualTo(5));
-        Assert.That(pair.EastEvents.Died.Count, Is.Zero);
+        Assert.That(pair.EastEvents.Disconnected.Count, Is.Zero);
         // Each silent connection is closed from the other side within the handshake limit.
         foreach (Socket socket in silent)
         {

@@ -17,7 +17,7 @@ public sealed class CodecTests
         from kind in Gen.Byte[1, 12]
         from ids in Gen.Select(Gen.ULong, Gen.ULong, Gen.ULong, Gen.ULong)
         from numbers in Gen.Long[0, long.MaxValue / 2].Array[6]
-        from flags in Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool)
+        from flags in Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool, Gen.Bool)
         from entries in Gen.Select(Gen.Long[0, 1000], Gen.Byte[1, 4], Gen.Long, Body).Array[0, 6]
         select new Message
         {
@@ -34,7 +34,8 @@ public sealed class CodecTests
             Round = numbers[5],
             Reject = flags.Item1,
             Transfer = flags.Item2,
-            Promises = flags.Item3,
+            Promise = flags.Item3 ? 1 + (numbers[5] % 1_000_000_000) : 0,
+            Beat = flags.Item4 ? new Beat(ids.Item3, numbers[2], numbers[3]) : null,
             Entries =
                 kind == (byte)MessageKind.Append
                     ?

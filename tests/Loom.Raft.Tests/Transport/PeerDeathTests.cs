@@ -7,33 +7,14 @@ using NUnit.Framework;
 namespace Loom.Raft.Tests.Transport;
 
 /// <summary>
-/// E2 and its race: a process dies and its successor connects while we still knock at the dead one's port. The news
-/// must not be told of the successor.
+/// A process dies, and its successor connects while we still knock at the dead one's port. The successor's connections
+/// must stay.
 /// Method: the knock reads the peer's URLs on the test's thread, and the list lets the test act at that moment.
 /// </summary>
 public sealed class PeerDeathTests
 {
     private static readonly MemberId East = new(1);
     private static readonly MemberId West = new(2);
-
-    [Test]
-    public void A_refused_knock_is_a_death()
-    {
-        using Life life = new();
-        life.Peer.AttachIncoming(ChannelKind.Control, life.First);
-        life.Peer.DetachIncoming(ChannelKind.Control, life.First);
-        Assert.That(life.Events.Died, Has.Count.EqualTo(1));
-    }
-
-    [Test]
-    public void A_refused_knock_is_no_death_once_the_successor_has_connected()
-    {
-        using Life life = new();
-        life.Peer.AttachIncoming(ChannelKind.Control, life.First);
-        life.Urls.OnKnock = () => life.Peer.AttachIncoming(ChannelKind.Control, life.Second);
-        life.Peer.DetachIncoming(ChannelKind.Control, life.First);
-        Assert.That(life.Events.Died, Is.Empty);
-    }
 
     [Test]
     public void A_refused_knock_breaks_the_connection_that_was_there_and_no_younger_one()
@@ -64,14 +45,12 @@ public sealed class PeerDeathTests
         Thread.Sleep(100);
         Assert.That(young, Is.Not.Null);
         Assert.That(control.Current, Is.SameAs(young), "the successor's connection stayed");
-        Assert.That(life.Events.Died, Is.Empty);
 
         // And the one that was there goes, when no other came.
         life.Urls.OnKnock = null;
         life.Peer.AttachIncoming(ChannelKind.Control, life.Second);
         life.Peer.DetachIncoming(ChannelKind.Control, life.Second);
         Assert.That(() => ReferenceEquals(control.Current, young), Is.False.After(60_000, 2));
-        Assert.That(life.Events.Died, Has.Count.EqualTo(1));
     }
 
     private sealed class Life : IDisposable

@@ -98,7 +98,7 @@ public sealed class PeerTlsTests
     {
         StartBoth(new ChannelSettings { SilenceLimit = 600_000_000_000 });
         west.Transport.Dispose();
-        Assert.That(east.Events.Died.TryTake(out MemberId died, 60_000));
+        Assert.That(east.Events.Disconnected.TryTake(out MemberId died, 60_000));
         Assert.That(died, Is.EqualTo(west.Id));
     }
 

@@ -54,18 +54,6 @@ internal sealed class Connections(SimCluster cluster, SimRandom random)
             }
 
             Break(number, other);
-            if (!cluster.Network.IsCut(number, other) && !cluster.Network.IsCut(other, number))
-            {
-                int peer = other;
-                MemberId died = cluster.Members[number].Id;
-                cluster.Scheduler.After(random.Tail(5 * Ns.Millisecond), () =>
-                {
-                    if (!cluster.Members[number].IsUp && cluster.Members[number].Life == life)
-                    {
-                        cluster.Post(peer, new PeerDied(died));
-                    }
-                });
-            }
         }
     }
 

@@ -30,6 +30,7 @@ internal sealed class MemberProcess
     private readonly CheckpointPace pace;
     private readonly List<PeerView> views = [];
     private readonly LeaderTasks maintenance;
+    private readonly WrongDetector detector;
     private long taskAt;
     private long checkpointIndex;
     private bool checkpointing;
@@ -78,6 +79,8 @@ internal sealed class MemberProcess
         }
 
         ulong incarnation = random.Next() | 1;
+        SimRandom measures = random.Split("detector");
+        detector = new WrongDetector(member, this, measures);
         Core = new RaftCore(
             new RaftCoreOptions
             {
@@ -89,6 +92,7 @@ internal sealed class MemberProcess
                 InflightMessages = cluster.Swarm.InflightMessages,
                 AppendBytes = cluster.Swarm.AppendBytes,
                 MayVote = member.MayVote,
+                RoundTripTo = peer => WrongDetector.RoundTrip(member, peer, measures),
                 SnapshotPinNanoseconds = cluster.Swarm.PinFor,
                 // Some leaders name no counters.
                 FarRoundTripNanoseconds = member.Setup.IsOld ? long.MaxValue : cluster.Swarm.FarRoundTrip,
@@ -109,6 +113,7 @@ internal sealed class MemberProcess
                 Seed = random.Next(),
                 ClusterId = SimCluster.ClusterId,
                 HeartbeatInterval = cluster.Swarm.Heartbeat,
+                MeasuresSilence = cluster.Swarm.Detector != DetectorKind.Wrong,
                 LevelOf = id => Greeting?.LevelOf(id) ?? 0,
                 ElectionTimeout = cluster.Swarm.ElectionTimeout,
                 SnapshotCatchUpEntries = cluster.Swarm.CatchUpEntries,
@@ -184,7 +189,11 @@ internal sealed class MemberProcess
 
     public bool IsPaused => cluster.Scheduler.Now < pausedUntil;
 
-    public void Start() => Post(Awake.Instance);
+    public void Start()
+    {
+        Post(Awake.Instance);
+        detector.Start();
+    }
 
     public void End(MemberEnd how)
     {

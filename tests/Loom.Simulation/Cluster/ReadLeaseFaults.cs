@@ -82,7 +82,7 @@ internal sealed class ReadLeaseFaults(SimCluster cluster)
                 break;
             default:
                 Separate(random, [random.Pick(cluster.Members)]);
-                TellDied(leader);
+                SuspectLeader(leader);
                 break;
         }
     }
@@ -101,14 +101,14 @@ internal sealed class ReadLeaseFaults(SimCluster cluster)
         }
     }
 
-    /// <summary>A proxy between the members can make a live leader look dead. Then only promises hold the voters back.</summary>
-    private void TellDied(SimMember leader)
+    /// <summary>All members suspect a live leader. Then only promises hold the voters back.</summary>
+    private void SuspectLeader(SimMember leader)
     {
         leader.Process.Pause(cluster.Swarm.ElectionTimeout);
         foreach (SimMember member in cluster.Members.Where(m => m != leader))
         {
             cluster.Scheduler.After(cluster.Network.WideRoundTrip, () =>
-                cluster.Post(member.Number, new PeerDied(leader.Id))
+                cluster.Post(member.Number, new PeerSilent(leader.Id))
             );
         }
     }

@@ -22,6 +22,8 @@ internal sealed class Coverage
 
     public long Partitions { get; set; }
 
+    public long FalseSuspicions { get; set; }
+
     public long Pauses { get; set; }
 
     public long FlushErrors { get; set; }
@@ -163,6 +165,7 @@ internal sealed class Coverage
         EntriesPatched += other.EntriesPatched;
         Repaired += other.Repaired;
         Stubs += other.Stubs;
+        FalseSuspicions += other.FalseSuspicions;
         DataPauses += other.DataPauses;
         DataPausesReplaced += other.DataPausesReplaced;
         LeasesEnded += other.LeasesEnded;

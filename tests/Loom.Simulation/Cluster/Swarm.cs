@@ -33,6 +33,11 @@ internal sealed record Swarm
     /// <summary>From this seed on there are no observers. Half of these seeds have damaged records (S9).</summary>
     public const ulong FirstWithDamagedRecords = 4_000_000;
 
+    /// <summary>From this seed on, two thirds of the seeds have a wrong failure detector. All else is as in the seeds before.</summary>
+    public const ulong FirstWithWrongDetectors = 5_000_000;
+
+    public DetectorKind Detector { get; init; }
+
     public required IReadOnlyList<Place> Places { get; init; }
 
     public PlacementGoal Goal { get; init; }
@@ -208,6 +213,11 @@ internal sealed record Swarm
         if (seed < FirstWithReadLeases)
         {
             return swarm;
+        }
+
+        if (seed >= FirstWithWrongDetectors)
+        {
+            swarm = swarm with { Detector = (DetectorKind)(seed % 3) };
         }
 
         if (seed >= FirstWithDamagedRecords)

@@ -112,6 +112,8 @@ internal sealed class LeaseModelTests
             or Rule.StartIgnoresUncommittedConfiguration
             or Rule.ConfigurationVoidsRounds => Scenarios.OffAndOn,
 
+            Rule.PromiseIsAtMostTheBound or Rule.PromiseCountsItsOwnDuration => Scenarios.ShortPromises,
+
             Rule.PromiseLastsLeadersDuration => Scenarios.LostChange,
 
             _ => throw new ArgumentException($"Name the scenario that needs {rule}.", nameof(rule)),

@@ -36,15 +36,21 @@ internal static class LeaseSteps
     private static void SendRound(Model model, ref State s, int leader)
     {
         (int term, Log log) = (s.Nodes[leader].Term, s.Nodes[leader].Log);
-        byte duration = (byte)model.VotingOf(log).Duration;
+        int bound = model.VotingOf(log).Duration;
 
         // A new leader may know all that was committed before it.
         bool isCommitted = s.Committed.StartsWith(log.Prefix(log.ConfigurationIndex));
-        if (duration > 0 && (isCommitted || !model.Keeps(Rule.ConfigurationIsCommitted)))
+        if (bound == 0 || (!isCommitted && model.Keeps(Rule.ConfigurationIsCommitted)))
         {
-            ref State next = ref model.Next(ref s, new(StepKind.SendRound, leader));
-            next.Of(term).Rounds |= (byte)(1 << (duration - 1));
-            next.Of(term).Promises[leader] = duration;
+            return;
+        }
+
+        int longest = model.Keeps(Rule.PromiseIsAtMostTheBound) ? bound : bound + 1;
+        for (byte duration = (byte)(model.Scenario.HasShortPromises ? 1 : bound); duration <= longest; duration++)
+        {
+            ref State next = ref model.Next(ref s, new(StepKind.SendRound, leader, duration));
+            next.Of(term).Rounds |= (ushort)(1 << (5 * (duration - 1)));
+            next.Of(term).Promises[leader] = Math.Max(next.Of(term).Promises[leader], duration);
             if (model.Keeps(Rule.LeaderPromisesToo))
             {
                 next.Nodes[leader].Bound = Math.Max(next.Nodes[leader].Bound, duration);
@@ -71,12 +77,20 @@ internal static class LeaseSteps
                 continue;
             }
 
-            // A member's own newest configuration may be one that a former leader has appended, and never committed.
-            Log source = model.Keeps(Rule.PromiseLastsLeadersDuration) ? own.Log : s.Nodes[member].Log;
-            byte duration = (byte)model.VotingOf(source).Duration;
             for (uint rounds = own.Rounds; rounds != 0; rounds &= rounds - 1)
             {
-                byte left = (byte)(BitOperations.TrailingZeroCount(rounds) + 1);
+                (int asked, int remains) = Math.DivRem(BitOperations.TrailingZeroCount(rounds), 4);
+
+                // A member's own newest configuration may be one that a former leader has appended, and never committed.
+                byte duration = (byte)(
+                    model.Keeps(Rule.PromiseLastsLeadersDuration)
+                        ? asked + 1
+                        : model.VotingOf(s.Nodes[member].Log).Duration
+                );
+                int surplus = model.Keeps(Rule.PromiseCountsItsOwnDuration)
+                    ? 0
+                    : model.VotingOf(own.Log).Duration - duration;
+                byte left = (byte)(remains + 1 + surplus);
                 ref State next = ref model.Next(ref s, new(StepKind.Promise, member, duration, term));
                 model.Follow(ref next, member, term);
                 next.Nodes[member].Bound = Math.Max(next.Nodes[member].Bound, duration);

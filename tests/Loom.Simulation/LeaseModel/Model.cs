@@ -19,7 +19,8 @@ internal sealed class Model(Scenario scenario, Rule dropped)
     /// <summary>The members that vote in any configuration, as bits. The logs of the others do not matter.</summary>
     public int Voters { get; } = scenario.Configurations.Aggregate(0, (all, one) => all | one.Voters);
 
-    public int LongestDuration { get; } = scenario.Configurations.Max(one => one.Duration);
+    public int LongestDuration { get; } =
+        scenario.Configurations.Max(one => one.Duration) + (dropped.HasFlag(Rule.PromiseIsAtMostTheBound) ? 1 : 0);
 
     public static State Start()
     {
@@ -105,7 +106,7 @@ internal sealed class Model(Scenario scenario, Rule dropped)
         && (!Keeps(Rule.OrderEndsOwnLease) || s.Of(s.Nodes[member].Term) is { IsTransferring: false, Ordered: 0 })
         && Promised(ref s, s.Nodes[member].Term) > Margin(Rule.OwnLeaseHasMargin);
 
-    /// <summary>G2: ticks until the latest s + L on which the leader of this term may build a lease. 0: none.</summary>
+    /// <summary>G2: ticks until the latest s + d on which the leader of this term may build a lease. 0: none.</summary>
     public int Promised(ref State s, int term)
     {
         ref Leadership own = ref s.Of(term);

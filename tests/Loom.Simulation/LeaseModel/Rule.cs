@@ -16,6 +16,7 @@ internal enum Rule : long
     AskOnlyMemberWithConfiguration = 1L << 6,
     StartBinds = 1L << 7,
     StartIgnoresUncommittedConfiguration = 1L << 8,
+    PromiseIsAtMostTheBound = 1L << 42,
 
     // G1 and G2 both say this: the leader asks for promises, and grants, only under a committed configuration.
     ConfigurationIsCommitted = 1L << 9,
@@ -25,6 +26,7 @@ internal enum Rule : long
     ConfigurationIsNotJoint = 1L << 11,
     QuorumHasPromised = 1L << 12,
     PromiseCountsFromSending = 1L << 13,
+    PromiseCountsItsOwnDuration = 1L << 43,
     ConfigurationVoidsRounds = 1L << 14,
     GrantSubtractsAgeOfRound = 1L << 15,
     LeaseCountsFromRequest = 1L << 16,

@@ -74,6 +74,9 @@ internal sealed record Scenario(string Name)
     /// <summary>The number of ticks that any of the clocks may miss while the others run. The margin is as large.</summary>
     public int Drift { get; init; }
 
+    /// <summary>Each round asks for promises of any duration up to L. Otherwise all last L.</summary>
+    public bool HasShortPromises { get; init; }
+
     public bool HasReleases { get; init; }
 
     public bool HasCounters { get; init; }

@@ -93,6 +93,27 @@ internal static class Scenarios
         Candidates = B | C,
     };
 
+    public static readonly Scenario ShortPromises = new("promises of changing durations, and a restart")
+    {
+        Configurations = [new(Three, Duration: 2)],
+        HasShortPromises = true,
+        Candidates = C,
+        Restarting = B,
+        Restarts = 1,
+    };
+
+    public static readonly Scenario ShortPromisesAndClocks = new(
+        "promises of changing durations, with clocks and a write"
+    )
+    {
+        Configurations = [new(Three, Duration: 3)],
+        HasShortPromises = true,
+        Drift = 1,
+        Holder = B,
+        Writes = 1,
+        Candidates = C,
+    };
+
     public static readonly Scenario ManyFaults = new("a transfer, an election, a restart and counters")
     {
         Holder = B,
@@ -164,9 +185,17 @@ internal static class Scenarios
         NewVoters,
         OffAndOn,
         LostChange,
+        ShortPromises,
     ];
 
     public static readonly Scenario[] Slow = [ThreeTerms, NewDuration];
 
-    public static readonly Scenario[] Full = [ManyFaults, ClocksAndFaults, Renewals, NewVotersAndFaults];
+    public static readonly Scenario[] Full =
+    [
+        ManyFaults,
+        ClocksAndFaults,
+        Renewals,
+        NewVotersAndFaults,
+        ShortPromisesAndClocks,
+    ];
 }

@@ -68,10 +68,10 @@ internal struct Leadership
     /// <summary>The highest match that each member has sent.</summary>
     public InlineArray4<byte> Matches;
 
-    /// <summary>Bit n: a round asks for promises, and its s + L is n + 1 ticks away.</summary>
-    public byte Rounds;
+    /// <summary>Bit 4 × (d - 1) + n: a round asks for promises of d ticks, and its s + d is n + 1 ticks away.</summary>
+    public ushort Rounds;
 
-    /// <summary>For each member: ticks until s + L of the newest round for which it has sent a promise.</summary>
+    /// <summary>For each member: ticks until the latest s + d for which it has sent a promise.</summary>
     public InlineArray4<byte> Promises;
 
     public bool IsTransferring;

@@ -66,7 +66,7 @@ internal readonly record struct Step(StepKind Kind, int Member = 0, int X = 0, i
             StepKind.GiveUpTransfer => "gives up the transfer",
             StepKind.TakeOrder => $"receives TimeoutNow, and campaigns for term {X}",
             StepKind.RenewTerm => $"campaigns for term {X} by its own order",
-            StepKind.SendRound => "sends a round that asks for promises",
+            StepKind.SendRound => $"sends a round that asks for promises of {Ticks(X)}",
             StepKind.Promise => $"receives a round of term {Y}, and promises for {Ticks(X)}",
             StepKind.Ask => $"sends request {X + 1} for a lease",
             StepKind.Grant => $"grants request {X + 1} for {Ticks(Y)}, with index {Z}",

@@ -52,7 +52,7 @@ internal static class TimeSteps
 
     private static void TickLeader(Model model, ref Leadership own)
     {
-        own.Rounds >>= 1;
+        own.Rounds = (ushort)((own.Rounds >> 1) & 0x7777);
         CountDown(ref own.Lease.Left);
         own.Lease = own.Lease.IsOut ? own.Lease : default;
 

@@ -4,7 +4,7 @@ using NUnit.Framework;
 
 namespace Loom.Simulation.Tests;
 
-/// <summary>Three rules of read leases matter only in orders that seeds rarely draw. Their unit tests must fail without them.</summary>
+/// <summary>Five rules of read leases matter only in orders that seeds rarely draw. Their unit tests must fail without them.</summary>
 internal sealed class ReadLeaseMutationTests
 {
     [TearDown]
@@ -13,6 +13,14 @@ internal sealed class ReadLeaseMutationTests
     [Test]
     public void A_leader_that_does_not_promise_is_caught() =>
         RequireCaught("G1-leader-does-not-promise", tests => tests.A_leader_that_has_stepped_down_keeps_its_promise());
+
+    [Test]
+    public void A_vote_despite_a_promise_is_caught() =>
+        RequireCaught("G1-vote-despite-promise", tests => tests.A_leader_that_has_stepped_down_keeps_its_promise());
+
+    [Test]
+    public void A_lease_that_outlives_its_term_is_caught() =>
+        RequireCaught("G4-lease-outlives-term", tests => tests.A_lease_ends_with_its_term());
 
     [Test]
     public void A_lease_that_outlives_its_configuration_is_caught() =>

@@ -57,6 +57,7 @@ internal sealed class SeedTests
         (971254, "the simulator let an emptied member skip the handshake, and it confirmed a deposed leader"),
         (978583, "the simulator's operator removed a newcomer, and waited for it to come back"),
         (987796, "the simulator demanded that a member converge which a late change had removed"),
+        (3000065, "the simulator read a member that had joined after it had waited for all"),
         (2139149, "the simulator held up a snapshot for longer than it gives a healed cluster"),
     ];
 

@@ -6,9 +6,6 @@ namespace Loom.Raft.Consensus.ReadLeases;
 /// </summary>
 internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromises promises)
 {
-    /// <summary>The margin is this part of the duration: twice the rated error of a clock's rate, 10 % (G2).</summary>
-    private const int MarginDivisor = 100 / (2 * Model.ClockRate.MarginPercent);
-
     private readonly List<GrantedLease> granted = [];
 
     public IReadOnlyList<GrantedLease> Granted => granted;
@@ -49,7 +46,7 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     }
 
     /// <summary>The time of this leader's clock until which any lease may be used, its own too. It may have passed.</summary>
-    public long UsableUntil => MayGrant && promises.Until > state.Now ? promises.Until - Margin : long.MinValue;
+    public long UsableUntil => MayGrant ? promises.Until : long.MinValue;
 
     /// <summary>The configuration has read leases, and this leader knows all that is committed.</summary>
     public bool AreOn =>
@@ -58,12 +55,6 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         && !state.Quorum.Configuration.IsJoint;
 
     private bool MayGrant => AreOn && !AreSuspended;
-
-    private long Margin =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("G2-no-margin") ? 0 :
-#endif
-            state.ReadLeaseDuration / MarginDivisor;
 
     /// <summary>A new term. This leader was elected, so each lease of a former term has ended (G1).</summary>
     public void Begin()
@@ -97,9 +88,11 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         }
 
         lease.AskedAt = Math.Max(lease.AskedAt, (long)m.Context);
-        lease.EndsAt = promises.Until;
+        lease.EndsAt = Math.Max(lease.EndsAt, state.Now + LeaseMargin.Lengthen(until - state.Now));
 #if LOOM_MUTATIONS
-        lease.EndsAt -= Diagnostics.Mutations.On("G3-leader-stops-waiting-early") ? state.ReadLeaseDuration / 2 : 0;
+        lease.EndsAt = Diagnostics.Mutations.On("G3-leader-stops-waiting-early")
+            ? (state.Now + until) / 2
+            : lease.EndsAt;
 #endif
         state.Send(To(lease) with { Context = m.Context, Index = lease.Received, RejectHint = until - state.Now });
     }
@@ -186,7 +179,7 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         state.Send(To(lease) with { Reject = true });
     }
 
-    private GrantedLease? Find(MemberId holder)
+    public GrantedLease? Find(MemberId holder)
     {
         foreach (GrantedLease lease in granted)
         {

@@ -13,14 +13,24 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     /// <summary>The configuration to whose positions <see cref="ends"/> belongs.</summary>
     private CommitQuorum? quorum;
 
-    /// <summary>For each member: the time of this leader's clock before which its promise does not end.</summary>
+    /// <summary>For each member: the time of this leader's clock until which a lease may rest on its promise.</summary>
     private long[] ends = [];
 
     private long firstRound;
     private long askUntil = Never;
+    private long needed = long.MaxValue;
 
-    /// <summary>No other leader is elected before this time, apart from the error of the clocks.</summary>
+    /// <summary>No other leader is elected while any rated clock measures the time from now until this one.</summary>
     public long Until { get; private set; } = Never;
+
+    /// <summary>How long the next promises last, ns. A member that restarts knows only the configuration's bound.</summary>
+    public long Duration =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("G1-promise-above-the-bound")
+            ? 3 * state.ReadLeaseDuration
+            :
+#endif
+            Math.Min(needed, state.ReadLeaseDuration);
 
     /// <summary>A member has asked for a read lease lately.</summary>
     public bool AreWanted => state.Now < askUntil;
@@ -33,6 +43,28 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     }
 
     public void Want() => askUntil = state.Now + state.ReadLeaseDuration;
+
+    /// <summary>
+    /// At each heartbeat. A promise delays a failover, so it is as short as lets the leases run without a gap (G1). A lease
+    /// must outlast the wait for a late heartbeat. It also loses two round trips, or one heartbeat, on its way.
+    /// </summary>
+    public void Measure(ReadOnlySpan<Progress> members, LeaderLeases leases)
+    {
+        long interval = state.Options.HeartbeatNanoseconds;
+        long longest = 2 * interval;
+        for (int i = 0; i < members.Length; i++)
+        {
+            Progress member = members[i];
+            bool matters = state.Quorum.IsVoter(i) || leases.Find(member.Id) is not null;
+            if (matters && member.Id != state.Self && !member.IsMissing)
+            {
+                long timeout = Math.Min(member.Report?.Silence ?? long.MaxValue, state.ReadLeaseDuration);
+                longest = Math.Max(longest, timeout + Math.Max(interval, 2 * member.RoundTripNanoseconds));
+            }
+        }
+
+        needed = LeaseMargin.Lengthen(longest);
+    }
 
     /// <summary>A round begins. The leader promises too.</summary>
     public void OnRound()
@@ -54,8 +86,8 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
 #if LOOM_MUTATIONS
             if (!Diagnostics.Mutations.On("G1-leader-does-not-promise"))
 #endif
-                state.Promise();
-            Note(state.Self, state.Now);
+                state.Promise(Duration);
+            Note(state.Self, state.Now, Duration);
         }
     }
 
@@ -67,9 +99,10 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     public bool Asks(long match) =>
         quorum is not null && AreWanted && match >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
 
-    /// <summary>A member has promised in its response to this round. Its promise began after the round was sent.</summary>
-    public void OnPromise(MemberId from, long round)
+    /// <summary>A member has promised in its response to a round. Its promise began after the round was sent.</summary>
+    public void OnPromise(Message response)
     {
+        (MemberId from, long round) = (response.From, response.Round);
         long age = rounds.Age(round, state.Now);
 #if LOOM_MUTATIONS
         age = Diagnostics.Mutations.On("G2-promise-counts-from-response") ? Math.Min(age, 0) : age;
@@ -77,15 +110,21 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
         // A fast clock ends its promise early (G8).
         if (quorum is not null && round >= firstRound && age >= 0 && !state.DoubtedClocks.Contains(from))
         {
-            Note(from, state.Now - age);
+#if LOOM_MUTATIONS
+            if (Diagnostics.Mutations.On("G2-promise-of-another-length"))
+            {
+                response = response with { Promise = state.ReadLeaseDuration };
+            }
+#endif
+            Note(from, state.Now - age, response.Promise);
         }
     }
 
-    private void Note(MemberId member, long sentAt)
+    private void Note(MemberId member, long sentAt, long duration)
     {
         if (quorum!.PositionOf(member) is int position and >= 0)
         {
-            ends[position] = Math.Max(ends[position], sentAt + state.ReadLeaseDuration);
+            ends[position] = Math.Max(ends[position], sentAt + LeaseMargin.Shorten(duration));
             Until = quorum.Reached(ends);
 #if LOOM_MUTATIONS
             Until = Diagnostics.Mutations.On("G2-one-promise-is-enough") ? ends.Max() : Until;

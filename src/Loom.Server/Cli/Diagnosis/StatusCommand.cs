@@ -117,6 +117,11 @@ internal static class StatusCommand
             session.Data.Line($"autopilot: {autopilot}");
         }
 
+        if (session.Data.Mode == OutputMode.Table && FailoverLine(survey) is { } failover)
+        {
+            session.Data.Line(failover);
+        }
+
         if (UpgradeLine.Of(newest, survey.Responses) is { } upgrade)
         {
             session.Data.Line(upgrade);
@@ -130,6 +135,14 @@ internal static class StatusCommand
             : "No member that responded has a quorum, so their writes and linearizable reads wait. Look on the machines of the others. Start those that have stopped, or repair their connections."
         );
     }
+
+    private static string? FailoverLine(StatusSurvey survey) =>
+        survey.Leader is { } leader && survey.Rows.FirstOrDefault(r => r.Member.Id == leader.SuccessorId) is { } next
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"failover: if {leader.Name} dies now, {next.Member.Name} takes over in about {leader.FailoverMilliseconds} ms"
+            )
+            : null;
 
     /// <summary>A member that is away is away for all others: one line then, not one for each of them.</summary>
     private static IEnumerable<string> Unconnected(StatusRow[] rows) =>
@@ -169,7 +182,9 @@ internal static class StatusCommand
             survey.Responses.Sum(own => own.Observers),
             newest.Alarms.Select(alarm => new AlarmOutput(alarm.Kind, $"{alarm.MemberId:x}", NameOf(alarm.MemberId))),
             members,
-            survey.Leader?.Autopilot
+            survey.Leader?.Autopilot,
+            Successor: NameOf(survey.Leader?.SuccessorId ?? 0),
+            survey.Leader is { SuccessorId: not 0 } ? survey.Leader.FailoverMilliseconds : null
         );
     }
 

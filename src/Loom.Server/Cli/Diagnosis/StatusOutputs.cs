@@ -22,7 +22,9 @@ internal sealed record StatusOutput(
     int Observers,
     IEnumerable<AlarmOutput> Alarms,
     IEnumerable<StatusRowOutput> Members,
-    string? Autopilot
+    string? Autopilot,
+    string? Successor,
+    long? FailoverMilliseconds
 ) : IJsonOutput;
 
 internal sealed record AlarmOutput(
