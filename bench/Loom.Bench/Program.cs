@@ -79,14 +79,7 @@ internal static class Program
                 new Option<int>("--rounds") { DefaultValueFactory = _ => 10 },
                 (rounds, o, r, token) => KillTestRun.RunAsync(rounds, r, Output(o, "kill-test") + ".md", token)
             ),
-            Simple(
-                "failover",
-                "longest write gap after kill -9 of the leader, etcd and Loom",
-                output,
-                root,
-                new Option<int>("--trials") { DefaultValueFactory = _ => 5 },
-                (trials, o, r, token) => FailoverRun.RunAsync(trials, r, Output(o, "failover"), commandLine, token)
-            ),
+            Failover.FailoverRun.Create(args, commandLine, output, root),
             Simple(
                 "memory",
                 "resident memory, idle and with keys",
