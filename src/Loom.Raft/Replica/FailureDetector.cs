@@ -77,7 +77,7 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
         {
             if (now >= link.DueAt)
             {
-                Judge(now, link);
+                OnTimeout(now, link);
             }
         }
 
@@ -88,7 +88,7 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
     /// A process that was held up has not listened, and messages may wait in its sockets. So the member must be awake for
     /// the last part of the timeout.
     /// </summary>
-    private void Judge(long now, Link link)
+    private void OnTimeout(long now, Link link)
     {
         bool hasListened = link.IsOverdue && now - link.DueAt < LastPartOf(link);
         if (link.Term != core.Term)

@@ -156,12 +156,6 @@ internal sealed class Peer : IDisposable
         }
     }
 
-    /// <summary>
-    /// The connections there are now: what is learned of a process afterwards is said of those, and of none that came
-    /// later.
-    /// </summary>
-    private (Socket? Control, Socket? Forward) Connections() => (control.Current, forward.Current);
-
     /// <summary>The peer is there, or has something new to hear: no more back-off.</summary>
     public void DialNow()
     {
@@ -174,9 +168,8 @@ internal sealed class Peer : IDisposable
     /// <summary>Ends all connections that there are now; both sides dial again.</summary>
     public void HangUp()
     {
-        (Socket? Control, Socket? Forward) seen = Connections();
-        control.Break(seen.Control);
-        forward.Break(seen.Forward);
+        control.Break(control.Current);
+        forward.Break(forward.Current);
         HangUpIncoming();
     }
 
@@ -211,7 +204,8 @@ internal sealed class Peer : IDisposable
 
     private void Knock()
     {
-        (Socket? Control, Socket? Forward) seen = Connections();
+        // A refusal says nothing of a connection that comes later: that one is with the next process.
+        (Socket? Control, Socket? Forward) seen = (control.Current, forward.Current);
         try
         {
             // A refusal at an address where the peer never responded says nothing of its process.
