@@ -26,4 +26,25 @@ internal sealed class StatusChangesTests
 
         Assert.That(log.Lines, Has.Exactly(events).Items.And.All.Contains("The setting quota is now '8GiB'"));
     }
+
+    [Test]
+    public void A_failover_is_one_event_with_its_three_times()
+    {
+        using RecordedLog log = new(LogLevel.Warning);
+        StatusChanges changes = new(log.CreateLogger("test"), new LoomOptions());
+        Member former = new(new MemberId(7), 1, "south1", "south", MemberRole.Voter, [], []);
+        Configuration members = new(PlacementGoal.Majority, [former], []);
+        RaftNodeStatus status = new()
+        {
+            ClusterId = 1,
+            LastFailover = new Failover(2, former.Id, 179_000_000, 31_000_000, 21_000_000),
+        };
+
+        changes.Tick(status, members);
+        changes.Tick(status, members);
+
+        const string Text =
+            "taken over from south1 in south in 231 ms: 179 ms to notice, 31 ms to elect, 21 ms to the first commit";
+        Assert.That(log.Lines, Has.Exactly(1).Items.And.All.Contains(Text));
+    }
 }
