@@ -1,6 +1,5 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Model;
-using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using NUnit.Framework;
 
