@@ -77,7 +77,7 @@ fleet() {
 
 mkdir -p results
 for seed in ${LAB_SEEDS:-1}; do
-    for suite in ${LAB_SUITES:-mixed members upgrade power datacenters disks damage leases fleet cuts}; do
+    for suite in ${LAB_SUITES:-mixed members upgrade power datacenters disks damage leases half-dead fleet cuts}; do
         target=loom
         case "$suite" in
             mixed) faults=kill,kill-leader,pause,pause-leader,partition ;;
@@ -88,9 +88,10 @@ for seed in ${LAB_SEEDS:-1}; do
             disks) faults=slowsync,failsync,diskfull ;;
             damage) faults=bitflip,truncate,bitflip-tail,zero-tail ;;
             leases) leases "$seed"; continue ;;
+            half-dead) run "half-dead-$seed" 0 --seconds "${LAB_SECONDS:-50}" --wan 20,40,80 --faults bridge,asym,mute,loss --model rev --seed "$seed"; continue ;;
             fleet) fleet "$seed"; continue ;;
             cuts) cuts "$seed"; continue ;;
-            *) echo "lab FAIL: no suite $suite (mixed members upgrade power datacenters disks damage leases fleet cuts)"; exit 1 ;;
+            *) echo "lab FAIL: no suite $suite (mixed members upgrade power datacenters disks damage leases half-dead fleet cuts)"; exit 1 ;;
         esac
         run "$suite-$seed" 0 --seconds "$seconds" --faults "$faults" --model rev --seed "$seed"
     done

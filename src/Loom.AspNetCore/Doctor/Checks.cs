@@ -67,7 +67,7 @@ internal static class Checks
     public static readonly Check NoLeader = Add(
         "no-leader",
         "The cluster has no leader",
-        "No member knows a leader, though enough voters seem to run. Writes wait. An election normally takes a second or two.",
+        "No member knows a leader, though enough voters seem to run. Writes wait. An election normally takes less than a second.",
         "Run the doctor again. If the finding stays, mend the findings about links and disks, or raise --election-timeout (LoomOptions.ElectionTimeout)."
     );
 

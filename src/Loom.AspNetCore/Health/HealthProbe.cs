@@ -114,7 +114,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
         {
             return Status?.Raft is { IsObserver: true, Problem: { } problem }
                 ? problem
-                : $"no quorum confirmed a read within {timeout.TotalSeconds} s";
+                : $"no quorum responded within {timeout.TotalSeconds} s";
         }
     }
 }

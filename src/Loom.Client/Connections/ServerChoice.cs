@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Google.Protobuf;
 using Loom.Client.Options;
 using Loom.Platform;
@@ -17,6 +18,9 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private static readonly TimeSpan HomePause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LongestHomePause = TimeSpan.FromSeconds(30);
 
+    /// <summary>H2. A client cannot return from a later cluster, so it must not take a slow election for the end of its own.</summary>
+    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(3);
+
     private readonly ServerList known = new(settings);
     private readonly PingTimeout pings = new();
     private readonly CancellationTokenSource closed = new();
@@ -31,6 +35,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private Task? running;
     private TimeSpan pause = FirstPause;
     private TimeSpan homePause;
+    private long? unservedSince;
 
     /// <summary>Null: there is none that responds. Then <see cref="Start"/>, and wait for <see cref="Changed"/>.</summary>
     public ServerConnection? Server =>
@@ -112,7 +117,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 
     private async Task GoHomeAsync(CancellationToken news)
     {
-        (failure, pause) = (null, FirstPause);
+        (failure, pause, unservedSince) = (null, FirstPause, null);
         bool isHome = settings.Datacenter is null || current!.Hello.Datacenter == settings.Datacenter;
         await Task.Delay(isHome ? Timeout.InfiniteTimeSpan : homePause, news)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -142,8 +147,11 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
             Ancestry = ancestry,
             IsUnbound = !settings.IsForCommand && history is { Number: 0, Position: null },
         };
+        unservedSince ??= Stopwatch.GetTimestamp();
         ServerConnection? found = await search.RunAsync(known.InOrder(old?.Url), news).ConfigureAwait(false);
-        if (!news.IsCancellationRequested && !IsServing(found) && !IsServing(old) && search.TakeSuccessor() is { } next)
+        unservedSince = IsServing(found) || IsServing(old) ? null : unservedSince;
+        bool hasEnded = unservedSince is { } since && Stopwatch.GetElapsedTime(since) >= LeaveTimeout;
+        if (!news.IsCancellationRequested && hasEnded && search.TakeSuccessor() is { } next)
         {
             found?.Dispose();
             Follow(next);

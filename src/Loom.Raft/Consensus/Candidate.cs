@@ -130,6 +130,7 @@ internal sealed class Candidate(CoreState state, Follower follower)
     private void Ask(MessageKind kind, long term, bool transfer)
     {
         CommitQuorum quorum = state.Quorum;
+        bool hasSteppedDown = kind == MessageKind.PreVote && follower.LastLeader == state.Self;
         for (int i = 0; i < quorum.Count; i++)
         {
             MemberId id = quorum.Ids[i];
@@ -147,6 +148,7 @@ internal sealed class Candidate(CoreState state, Follower follower)
                 Index = state.Log.LastIndex,
                 LogTerm = state.Log.LastTerm,
                 Transfer = transfer,
+                Context = hasSteppedDown ? (ulong)(state.Now - state.LeaderHeardAt) : 0,
             };
             if (kind == MessageKind.PreVote)
             {

@@ -97,6 +97,7 @@ internal sealed record Message
     /// <summary>
     /// ReadIndex and its response: the asking replica's counter; with its incarnation it names the request (R1).
     /// StateReport: upper half of the hash.
+    /// PreVote of a leader that has stepped down: how long it has heard no quorum, ns. Only the event of the failover uses it.
     /// Append: the members that count its entries (<see cref="Counters"/>).
     /// Heartbeat: the members that the leader cannot count on (<see cref="MissingMembers"/>).
     /// HeartbeatResponse: the members that the sender hears (<see cref="RaftCore.Hears"/>).

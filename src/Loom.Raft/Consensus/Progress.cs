@@ -23,6 +23,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
 
     private long roundTrips;
     private long leastRoundTrip = long.MaxValue;
+    private long newestRoundTrip;
     private int refusals;
     private long refusedRound;
     private long matchSeen;
@@ -100,6 +101,9 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
 
     public long RoundTripNanoseconds { get; private set; }
 
+    /// <summary>A pause of the member stays in the smoothed round trip for seconds. This one forgets it at once.</summary>
+    public long CurrentRoundTripNanoseconds => Math.Min(RoundTripNanoseconds, newestRoundTrip);
+
     /// <summary>The shortest round trip in this term: load does not raise it. 0 while unknown.</summary>
     public long LeastRoundTripNanoseconds => roundTrips < RoundTripsUntilKnown ? 0 : leastRoundTrip;
 
@@ -145,6 +149,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     public void ObserveRoundTrip(long nanoseconds)
     {
         roundTrips++;
+        newestRoundTrip = nanoseconds;
         leastRoundTrip = Math.Min(leastRoundTrip, nanoseconds);
         RoundTripNanoseconds =
             RoundTripNanoseconds == 0 ? nanoseconds : RoundTripNanoseconds + ((nanoseconds - RoundTripNanoseconds) / 8);

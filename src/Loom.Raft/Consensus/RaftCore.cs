@@ -23,6 +23,10 @@ internal sealed class RaftCore
     private readonly RoleChanges roles;
     private readonly MessageRouter messages;
     private readonly SnapshotPlacement snapshots;
+    private long dueAt = long.MaxValue;
+
+    /// <summary>After a long pause, the member has until then to connect to its peers again (N5).</summary>
+    private long reconnectsUntil = long.MinValue;
 
     /// <summary>Recovers. The driver's first step is a Wake, whose output says when the next is due.</summary>
     /// <param name="options">Settings.</param>
@@ -196,6 +200,8 @@ internal sealed class RaftCore
     /// </summary>
     public bool NoQuorum(long now) =>
         now - state.LeaderHeardAt > 3 * state.ElectionTimeout
+        && now >= reconnectsUntil
+        && !WakesFromPause(now)
         && !(state.Role == RaftRole.Leader && state.Quorum.IsSoleVoter(state.Quorum.PositionOf(state.Self)));
 
     /// <summary>
@@ -252,6 +258,7 @@ internal sealed class RaftCore
         (RaftRole role, long term, MemberId known) = (state.Role, state.Term, state.Leader);
         state.Output.Clear();
         state.Now = now;
+        reconnectsUntil = WakesFromPause(now) ? now + (2 * state.ElectionTimeout) : reconnectsUntil;
         if (state.Role == RaftRole.Leader)
         {
             leader.BeginStep();
@@ -266,10 +273,15 @@ internal sealed class RaftCore
 
         state.Output.Commit = state.Commit;
         state.Output.SnapshotNeeded = follower.NeededSnapshot;
-        state.Output.NextDeadline = state.Role == RaftRole.Leader ? leader.NextDeadline : follower.NextDeadline;
+        dueAt = state.Role == RaftRole.Leader ? leader.NextDeadline : follower.NextDeadline;
+        state.Output.NextDeadline = dueAt;
         state.Output.StateChanged |= role != state.Role || term != state.Term || known != state.Leader;
         return state.Output;
     }
+
+    /// <summary>The process was held up while it still took calls. It has not listened, so the silence proves nothing.</summary>
+    private bool WakesFromPause(long now) =>
+        dueAt < now - state.ElectionTimeout && dueAt - state.LeaderHeardAt <= 3 * state.ElectionTimeout;
 
     private void Dispatch(RaftEvent @event)
     {

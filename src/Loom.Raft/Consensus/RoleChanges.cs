@@ -18,6 +18,9 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     /// <summary>When this member first asked for pre-votes since it last heard a leader.</summary>
     private long noticedAt = long.MinValue;
 
+    /// <summary>A leader that hears no quorum still sends. When it steps down, it tells since when it has committed nothing.</summary>
+    private long stalledAt = Never;
+
     /// <summary>Waits for the first commit of this term.</summary>
     private (Failover Times, long ElectedAt)? failover;
 
@@ -88,6 +91,11 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     /// <summary>Another voter asks for pre-votes.</summary>
     public void OnRival(Message request)
     {
+        if (request.From == follower.LastLeader && request.Context <= 3 * (ulong)state.ElectionTimeout)
+        {
+            stalledAt = Math.Min(stalledAt, state.Now - (long)request.Context);
+        }
+
         candidate.OnRival(request);
         if (state.Role == RaftRole.PreCandidate)
         {
@@ -103,7 +111,7 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
             throw new InvalidOperationException($"{from} claims to lead term {state.Term}, which {state.Self} leads");
         }
 
-        noticedAt = long.MinValue;
+        (noticedAt, stalledAt) = (long.MinValue, Never);
         if (state.Role != RaftRole.Follower || state.Leader != from)
         {
             BecomeFollower(state.Term, from);
@@ -216,11 +224,12 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         }
 
         MemberId former = follower.LastLeader;
+        long began = Math.Min(follower.HeardAt, stalledAt);
         failover =
             noticedAt == long.MinValue || former.IsNone || former == state.Self
                 ? null
-                : (new Failover(state.Term, former, noticedAt - follower.HeardAt, state.Now - noticedAt, 0), state.Now);
-        noticedAt = long.MinValue;
+                : (new Failover(state.Term, former, noticedAt - began, state.Now - noticedAt, 0), state.Now);
+        (noticedAt, stalledAt) = (long.MinValue, Never);
         state.Role = RaftRole.Leader;
         follower.Lead();
         leader.Begin(candidate.Grants);

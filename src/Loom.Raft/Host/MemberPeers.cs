@@ -101,7 +101,7 @@ internal sealed class MemberPeers
         for (int i = 0; i < configuration.Members.Count && i < 64; i++)
         {
             MemberId id = configuration.Members[i].Id;
-            heard |= id == self.Id || Transport.StatusOf(id) is (true, _, < SilenceDetector.Threshold) ? 1UL << i : 0;
+            heard |= id == self.Id || Transport.Hears(id) ? 1UL << i : 0;
         }
         return heard;
     }

@@ -68,7 +68,7 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
         // An observer that is refused here still learns of the other members.
         string? obstacle =
             theirs.Channel == ChannelKind.ObserverRpc ? null
-            : status.NoQuorum ? "it has no quorum"
+            : status.NoQuorum || status.IsCutOff ? "it has no quorum"
             : Thread.Observers >= MostObservers ? $"it feeds {MostObservers} observers already"
             : null;
         PeerHello own = untold with { ClusterId = status.ClusterId, From = status.MemberId, Current = members };

@@ -55,7 +55,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
 
     private void StepInTime()
     {
-        NoteStall(now() - dueSince, "woke up late");
+        NoteStall(now() - dueSince);
         Step();
     }
 
@@ -75,7 +75,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
             effects.Failure is null && running.Log.DurableSequence < running.Log.WriteSequence;
         context.Reads.IsStepComing = replica.IsAskingForReads;
         context.Turn.DueAt = Math.Min(effects.NextWake, statusAt + 10 * StatusInterval);
-        NoteStall(now() - began, "was busy");
+        NoteStall(now() - began);
     }
 
     private void CarryOut(ReplicaEffects effects, long at)
@@ -222,7 +222,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         running.Machine.Condemn();
     }
 
-    private void NoteStall(long nanoseconds, string how)
+    private void NoteStall(long nanoseconds)
     {
         if (nanoseconds <= context.Options.ElectionTimeout.Ticks * 100 / 4)
         {
@@ -235,8 +235,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         }
         log.LogWarning(
             RaftEvents.LoopStalled,
-            "The loop {How} by {Milliseconds} ms, more than a quarter of the election timeout ({Stalls} so far): the machine or the process was held up",
-            how,
+            "This member did not run for {Milliseconds} ms: the machine or the process was held up. That is stall {Stalls} since its start",
             nanoseconds / 1_000_000,
             board.LoopStalls
         );

@@ -26,6 +26,9 @@ internal sealed class SourceDialler(
     private readonly AddressDialler dialler = new(channels, tls, now);
     private readonly SeededRandom random = new(self.Value);
     private volatile Configuration? members;
+
+    /// <summary>A source there has fallen silent. Its neighbours may be dead too, and each would take seconds to fail.</summary>
+    private volatile string? silentDatacenter;
     private ulong clusterId;
 
     /// <summary>The cluster that the observer follows. 0: it has had no source.</summary>
@@ -37,6 +40,9 @@ internal sealed class SourceDialler(
         get => members;
         set => members = value;
     }
+
+    /// <summary>The members of this source's datacenter come last, until one of them responds.</summary>
+    public void Suspect(MemberId source) => silentDatacenter = Members?.Find(source)?.Datacenter;
 
     /// <summary>The source is in another datacenter, and the observer's own has a member.</summary>
     public bool IsAway(MemberId source) =>
@@ -59,7 +65,9 @@ internal sealed class SourceDialler(
         }
 
         IEnumerable<string> urls = Shuffled(Members?.Members ?? [])
-            .OrderBy(member => (member.Id == failed, !IsHome(member), member.Id == last))
+            .OrderBy(member =>
+                (member.Id == failed, member.Datacenter == silentDatacenter, !IsHome(member), member.Id == last)
+            )
             .SelectMany(member => member.PeerUrls);
         return Members is null
             ? null
@@ -167,6 +175,11 @@ internal sealed class SourceDialler(
             {
                 offers.Add(new NextHistory(next, theirs.Current!));
                 throw new WireException(HistoryEnd.Why(own.Cluster, next.Cluster));
+            }
+
+            if (theirs.Current?.Find(theirs.From)?.Datacenter == silentDatacenter)
+            {
+                silentDatacenter = null;
             }
 
             // An observer without a state takes the first cluster that has a quorum.

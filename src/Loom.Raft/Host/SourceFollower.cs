@@ -208,6 +208,11 @@ internal sealed class SourceFollower
         catch (Exception e)
             when (e is IOException or SocketException or ObjectDisposedException or InstallationException)
         {
+            if (e.GetBaseException() is SocketException { SocketErrorCode: SocketError.TimedOut })
+            {
+                Dialler.Suspect(connection.Source);
+            }
+
             failedInstalls = e is InstallationException ? failedInstalls + 1 : 0;
             return $"{name}: {e.Message.TrimEnd('.')}.";
         }

@@ -28,10 +28,13 @@ internal sealed class SilenceDetector(long interval, long leastDeviation)
         MinStdDeviation = TimeSpan.FromTicks(leastDeviation / 100),
     };
 
+    private readonly long halfInterval = interval / 2;
+
     /// <summary>The sum of the learned gaps. It is the clock that DotNext sees.</summary>
     private long elapsed = interval;
     private long unusual = interval;
     private int beats;
+    private bool hasBacklog;
 
     /// <summary>With perfectly even gaps, DotNext's phi can become NaN for good (findings/dotnext-phi-even-beats.sh).</summary>
     private long dither = 50_000;
@@ -43,16 +46,27 @@ internal sealed class SilenceDetector(long interval, long leastDeviation)
     /// <summary>The shortest unusual silence; long.MaxValue while too few beats are known.</summary>
     public long Timeout => beats < LeastBeats ? long.MaxValue : unusual;
 
-    /// <summary>Takes the time between two beats. An outage counts only as a late beat, or it would blunt the detector.</summary>
+    /// <summary>
+    /// Takes the time between two beats. An outage would blunt the detector. So it counts only as one late beat, and the
+    /// beats that it has held up do not count.
+    /// </summary>
     public void Learn(long gap)
     {
+        long latest = unusual + (7 * leastDeviation);
+        bool isBacklog = hasBacklog && gap < halfInterval;
+        hasBacklog = isBacklog || gap > latest;
+        if (isBacklog)
+        {
+            return;
+        }
+
         if (!phi.IsMonitoring)
         {
             phi.ReportHeartbeat(StampOf(elapsed));
         }
 
         dither = -dither;
-        elapsed += Math.Max(0, Math.Min(gap, unusual + (7 * leastDeviation)) + dither);
+        elapsed += Math.Max(0, Math.Min(gap, latest) + dither);
         phi.ReportHeartbeat(StampOf(elapsed));
         beats = Math.Min(beats + 1, LeastBeats);
         unusual = FindUnusual();

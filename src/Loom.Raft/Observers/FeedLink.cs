@@ -39,6 +39,9 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
 
     public PolledConnection Connection => connection;
 
+    /// <summary>The observer waits for its snapshot, or receives it.</summary>
+    public bool IsCopying => snapshot is not null;
+
     /// <summary>The source reads from the socket now.</summary>
     public bool Receives => !requests.IsRelaying;
 

@@ -180,6 +180,14 @@ internal sealed class FeedSource
         Captures.Sweep();
         CheckCurrent(now);
 
+        // Their callers wait, and another member may have a leader. A copy has no callers, and would begin again.
+        if (Member.Status.IsCutOff)
+        {
+            ForEach(now, static (link, _) =>
+                _ = link.IsCopying ? 0 : throw new IOException("this member has no leader")
+            );
+        }
+
         // A member that was removed keeps its certificate, and must not go on as an observer (O5).
         if (Member.Configuration is var members && !ReferenceEquals(members, admittedBy))
         {

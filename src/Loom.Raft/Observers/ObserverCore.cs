@@ -27,6 +27,7 @@ internal sealed class ObserverCore
     private ulong clusterId;
     private long lostAt;
     private bool noQuorum;
+    private bool isCutOff;
     private bool isStopped;
     private string? applyPause;
 
@@ -56,6 +57,9 @@ internal sealed class ObserverCore
     private long NoQuorumAt =>
         Source.IsNone ? lostAt + (TimeoutsWithoutSource * options.ElectionTimeout) : long.MaxValue;
 
+    /// <summary>Another source would have responded by then, so callers should try another server.</summary>
+    private long CutOffAt => Source.IsNone ? lostAt + options.ElectionTimeout : long.MaxValue;
+
     private RaftErrorCode Refusal =>
         effects.Failure is not null ? RaftErrorCode.Failed
         : isStopped ? RaftErrorCode.Stopped
@@ -84,6 +88,7 @@ internal sealed class ObserverCore
             LogTime = Math.Max(view.LogTime, Fed.State.ClusterTime),
             ApplyHash = Fed.State.ApplyHash,
             NoQuorum = noQuorum,
+            IsCutOff = isCutOff,
             Failure = effects.Failure?.Message,
             ApplyPause = applyPause,
         };
@@ -317,6 +322,9 @@ internal sealed class ObserverCore
             noQuorum = effects.StatusChanged = true;
         }
 
+        effects.StatusChanged |= isCutOff != now >= CutOffAt;
+        isCutOff = now >= CutOffAt;
+
         RaftErrorCode expired = noQuorum ? RaftErrorCode.NoQuorum : RaftErrorCode.DeadlineExceeded;
         if (now >= proposer.SweepAt)
         {
@@ -343,7 +351,11 @@ internal sealed class ObserverCore
             reads.OnResponse(now, new ReadResponse(Round, view.Applied), Fed.State.Index);
         }
 #endif
-        effects.NextWake = Math.Min(Math.Min(proposer.SweepAt, reads.SweepAt), noQuorum ? long.MaxValue : NoQuorumAt);
+        long changesAt =
+            !isCutOff ? CutOffAt
+            : !noQuorum ? NoQuorumAt
+            : long.MaxValue;
+        effects.NextWake = Math.Min(Math.Min(proposer.SweepAt, reads.SweepAt), changesAt);
     }
 
     /// <summary>The applier has reported all earlier works, so the configuration here is that of the state.</summary>

@@ -47,7 +47,7 @@ internal static class RaftOptionTable
             nameof(HeartbeatInterval),
             TimeSpan.FromMilliseconds(100),
             OptionText.Duration,
-            "time between the leader's heartbeats; best near the round trip between members"
+            "time between the leader's heartbeats; members replace a leader that misses about two, so raise it to tolerate longer pauses"
         )
         {
             Least = TimeSpan.FromMilliseconds(1),

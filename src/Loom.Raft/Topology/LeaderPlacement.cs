@@ -39,12 +39,15 @@ internal sealed class LeaderPlacement(
     private int attempts;
     private bool rests;
 
+    /// <summary>The attempts of this term to move beyond a cut, and the earliest time of the next one.</summary>
+    private (int Count, long NextAt) cutMoves = (0, long.MinValue);
+
     /// <summary>The setting may change (E13).</summary>
     public IReadOnlyList<string> Preferred { get; set; } = preferred;
 
     /// <summary>
     /// A member that this leader does not hear, and others do, must be unheard for so long, in ns. By then the others have
-    /// missed the pings of a dead member too. And the callers of a live one are not yet refused (N5).
+    /// missed three pings of a dead member, and have said so. And the callers of a live one are not yet refused (N5).
     /// </summary>
     public long CutTimeout => 9 * electionTimeout / 4;
 
@@ -53,7 +56,7 @@ internal sealed class LeaderPlacement(
     /// <summary>This member does not lead.</summary>
     public void Forget()
     {
-        rests = true;
+        (rests, cutMoves) = (true, (0, long.MinValue));
         countedBefore.Clear();
         windowBegan = long.MinValue;
     }
@@ -67,12 +70,20 @@ internal sealed class LeaderPlacement(
         long now = members.Now;
         NoteReturn(now);
         string? busiest = Busiest(current, writes, now);
+
+        // The callers of the lost member fail meanwhile. So only attempts that have failed delay this move.
+        if (now >= cutMoves.NextAt && BeyondTheCut(current, connected) is { } beyond)
+        {
+            cutMoves = (Math.Min(cutMoves.Count + 1, MostAttempts), now + (CutTimeout << cutMoves.Count));
+            return beyond;
+        }
+
         if (attempts > 0 && now - movedAt < Wait)
         {
             return null;
         }
 
-        BetterLeader? better = BeyondTheCut(current, connected) ?? InBetterPlace(current, busiest);
+        BetterLeader? better = InBetterPlace(current, busiest);
         if (better is not null)
         {
             // Where this member still leads at the next look, the attempt came to nothing.
@@ -186,6 +197,7 @@ internal sealed class LeaderPlacement(
     private Member? MayLead(Configuration current, MemberId id) =>
         id != members.Leader
         && members.IsWell(id)
+        && members.UnheardFor(id) < electionTimeout
         && members.HasCaughtUp(id)
         && current.Find(id) is { Role: MemberRole.Voter } voter
             ? voter

@@ -77,6 +77,18 @@ internal sealed class PeerHealth(long pingInterval)
         }
     }
 
+    /// <summary>
+    /// Neither a ping nor a response has come for three intervals. The time is fixed, because a leader must know when each
+    /// member has missed a dead one (E8). Responses count, because the peer may have a longer interval.
+    /// </summary>
+    public bool HasMissedPings(long now)
+    {
+        lock (gate)
+        {
+            return pingAt != Never && now - Math.Max(pingAt, answeredPingAt) > 3 * pingInterval;
+        }
+    }
+
     /// <summary>0 when never heard; infinite silence is reported as 100.</summary>
     public double Suspicion(long now)
     {

@@ -138,6 +138,10 @@ internal sealed class PeerTransport : IDisposable
             ? peer.Health.WorstRoundTrip(context.Now())
             : QuorumRoundTrip.Unknown;
 
+    /// <summary>The peer is connected, and its pings or its responses arrive.</summary>
+    public bool Hears(MemberId id) =>
+        Find(id) is { } peer && peer.IsUp(ChannelKind.Control) && !peer.Health.HasMissedPings(context.Now());
+
     /// <summary>Connected, round trip in ms (NaN: unknown), suspicion.</summary>
     public (bool Connected, double Rtt, double Suspicion) StatusOf(MemberId id) =>
         Find(id) is { } peer

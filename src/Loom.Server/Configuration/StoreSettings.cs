@@ -101,7 +101,7 @@ internal static class StoreSettings
         {
             throw new ConfigurationException(
                 $"--election-timeout ({election.TotalMilliseconds} ms) is less than {Heartbeats} heartbeats of {heartbeat.TotalMilliseconds} ms",
-                $"set --election-timeout to at least {Heartbeats * heartbeat.TotalMilliseconds}, better {2 * Heartbeats * heartbeat.TotalMilliseconds}"
+                $"set --election-timeout to at least {Heartbeats * heartbeat.TotalMilliseconds}ms, better {2 * Heartbeats * heartbeat.TotalMilliseconds}ms. It is only an upper bound: --heartbeat-interval sets the speed of a failover"
             );
         }
     }

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// The events that only the journal gets, and not the log of the host (docs/reference/logging.md). Users filter by
+/// The events of the journal (docs/reference/logging.md). The host's log gets only those of an outage. Users filter by
 /// them: never change or reuse an id.
 /// </summary>
 internal static class JournalEvents

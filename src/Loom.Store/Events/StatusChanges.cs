@@ -11,6 +11,9 @@ namespace Loom.Store.Events;
 /// </summary>
 internal sealed class StatusChanges(ILogger log, LoomOptions own)
 {
+    // An outage belongs into the host's log too. The member's factory writes to both.
+    private readonly ILogger outages = own.LoggerFactory?.CreateLogger("Loom.Store") ?? log;
+
     // Only a member that was connected can be lost: at a start none is connected yet.
     private readonly Dictionary<MemberId, bool> connected = [];
     private Configuration? members;
@@ -54,11 +57,14 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
 
         if (status.NoQuorum && !noQuorum)
         {
-            log.LogError(JournalEvents.QuorumLost, "This member hears no leader with a quorum, and takes no writes");
+            outages.LogError(
+                JournalEvents.QuorumLost,
+                "This member hears no leader with a quorum, and takes no writes"
+            );
         }
         else if (!status.NoQuorum && noQuorum)
         {
-            log.LogInformation(JournalEvents.QuorumBack, "This member hears a leader with a quorum again");
+            outages.LogInformation(JournalEvents.QuorumBack, "This member hears a leader with a quorum again");
         }
 
         noQuorum = status.NoQuorum;
@@ -73,7 +79,7 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
 
         const long Millisecond = 1_000_000;
         failover = last;
-        log.LogWarning(
+        outages.LogWarning(
             JournalEvents.FailedOver,
             "This member has taken over from {Former} in {Milliseconds} ms: {Notice} ms to notice, {Election} ms to elect, {Commit} ms to the first commit",
             configuration.Find(last.Former) is { } former ? Title(former) : last.Former.ToString(),

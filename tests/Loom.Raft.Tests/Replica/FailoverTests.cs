@@ -188,6 +188,38 @@ public sealed class FailoverTests
     }
 
     [Test]
+    public void A_member_that_wakes_from_a_long_pause_refuses_no_call([Values] bool leads)
+    {
+        Start((_, _) => 40);
+        ReplicaNode paused = leads ? leader : cluster.Nodes[1];
+        long back = Now + 5600;
+
+        // Its peers have closed the connections, and dial again.
+        cluster.Lose = (from, to, _) => Now < back && (from == paused.Number || to == paused.Number);
+        cluster.Run(50);
+        paused.PausedUntil = cluster.Now + (5000 * Millisecond);
+        cluster.Run(4900);
+        Write(1000, [paused]);
+        AssertEachWriteOnce();
+    }
+
+    [Test]
+    public void A_member_that_wakes_and_is_cut_off_refuses_calls_after_two_election_timeouts()
+    {
+        Start((_, _) => 40);
+        ReplicaNode paused = cluster.Nodes[1];
+        cluster.Lose = (from, to, _) => from == paused.Number || to == paused.Number;
+        cluster.Run(50);
+        paused.PausedUntil = cluster.Now + (5000 * Millisecond);
+        cluster.Run(7600);
+        Assert.That(paused.Replica.CaptureStatus().NoQuorum);
+
+        paused.PausedUntil = cluster.Now + (5000 * Millisecond);
+        cluster.Run(5100);
+        Assert.That(paused.Replica.CaptureStatus().NoQuorum, "another pause brings no quorum back");
+    }
+
+    [Test]
     public void On_a_rough_link_the_members_wait_longer_by_themselves()
     {
         Start((_, _) => 40);
@@ -209,6 +241,11 @@ public sealed class FailoverTests
         Assert.That(
             acknowledged.First(write => write.Began >= cut).Ended - cut,
             Is.LessThan(Notice + 200 + 160 + Slack)
+        );
+        Assert.That(
+            cluster.Leader!.Replica.CaptureStatus().LastFailover!.Notice / Millisecond,
+            Is.EqualTo(Notice + 200).Within(Slack),
+            "the event counts the time in which the leader only sent"
         );
         AssertEachWriteOnce();
     }
@@ -280,6 +317,27 @@ public sealed class FailoverTests
         Write(1500, [.. cluster.Nodes.Where(node => node.Alive)]);
         Assert.That(acknowledged.First(write => write.Began >= died).Ended - died, Is.LessThan(longestPause));
         AssertEachWriteOnce();
+    }
+
+    /// <summary>The member wakes up to a backlog of heartbeats, and its responses look like very long round trips.</summary>
+    [Test]
+    public void The_pause_of_a_follower_does_not_slow_the_next_failover([Values] bool withLeases)
+    {
+        Start((_, _) => 20);
+        if (withLeases)
+        {
+            Configure(leader.Replica.Core.Configuration with { ReadLeaseDuration = TimeSpan.FromSeconds(1) });
+            Array.ForEach(cluster.Nodes, node => node.Replica.Lease.Take());
+            cluster.Run(1000);
+        }
+
+        long usual = leader.Replica.CaptureStatus().NextFailover!.Pause / Millisecond;
+        cluster.Nodes[1].PausedUntil = cluster.Now + (3000 * Millisecond);
+        cluster.Run(4000);
+        leader.Alive = false;
+        long died = Now;
+        Write(1500, Survivors);
+        Assert.That(acknowledged.First(write => write.Began >= died).Ended - died, Is.LessThan(usual + 60));
     }
 
     /// <summary>Member 0 leads, and all links are measured.</summary>

@@ -118,6 +118,29 @@ public sealed class LeaderPlacementTests
     }
 
     [Test]
+    public void Each_new_cut_moves_the_leader_as_soon_as_the_first()
+    {
+        LeaderPlacement placement = new([], 60 * Second, Second, members);
+        for (int cut = 0; cut < 5; cut++)
+        {
+            peers[3] = (now, All);
+            Assert.That(SecondsOfCut(placement), Is.EqualTo(3));
+            members.Forget();
+            placement.Forget();
+        }
+    }
+
+    [Test]
+    public void A_move_beyond_a_cut_that_fails_is_tried_ever_less_often()
+    {
+        LeaderPlacement placement = new([], 60 * Second, Second, members);
+        Assert.That(
+            Enumerable.Range(0, 5).Select(_ => SecondsOfCut(placement)).ToArray(),
+            Is.EqualTo([3, 3, 5, 9, 18])
+        );
+    }
+
+    [Test]
     public void A_voter_that_is_connected_and_says_nothing_moves_no_leader()
     {
         LeaderPlacement placement = new([], 60 * Second, Second, members);
@@ -150,6 +173,9 @@ public sealed class LeaderPlacementTests
             Assert.That(Cut(placement, hears), Is.Null);
         }
     }
+
+    private int SecondsOfCut(LeaderPlacement placement) =>
+        Enumerable.Range(1, 1000).First(_ => Cut(placement, All) is not null);
 
     /// <summary>A second in which member 3 is unheard, and member 2 hears so much.</summary>
     private BetterLeader? Cut(LeaderPlacement placement, ulong hears)

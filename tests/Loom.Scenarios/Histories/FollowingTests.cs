@@ -112,6 +112,30 @@ public sealed class FollowingTests
         Assert.That(site.Cluster["south"].IsRunning);
     }
 
+    /// <summary>A busy machine only makes the wait longer, so the bound cannot fail by chance.</summary>
+    [Test]
+    public async Task A_client_does_not_leave_its_cluster_within_the_time_of_a_slow_election()
+    {
+        await using Site site = await ThreeAsync();
+        await using Site restored = await OneAsync();
+        await PutAsync(await site.ConnectAsync(), "k/kept");
+        restored.Restore(site.Save());
+        await restored.Cluster.ServeAsync();
+        string[] both = [site.Cluster["south"].Endpoint, restored.Cluster["east"].Endpoint];
+        restored.Cluster["east"].Pause();
+        LoomClient client = await site.ConnectAsync(options => options.Endpoints = both);
+        await PutAsync(client, "k/old");
+        Task<Watched>[] watches = await WatchAsync([client]);
+        restored.Cluster["east"].Resume();
+
+        long lost = Stopwatch.GetTimestamp();
+        site.Cluster["east"].Kill();
+        site.Cluster["west"].Kill();
+
+        await EndsAsync(watches[0], "was restored or recovered");
+        Assert.That(Stopwatch.GetElapsedTime(lost).TotalSeconds, Is.GreaterThan(3));
+    }
+
     /// <summary>Two of the endpoints stay dead, as after a recovery. The leases would outlast the test.</summary>
     [Test]
     public async Task The_lock_and_the_watch_of_a_command_end_with_the_restore()

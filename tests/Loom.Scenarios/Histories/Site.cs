@@ -69,9 +69,9 @@ internal sealed class Site(ProcessCluster cluster) : IAsyncDisposable
             Wait.Timeout
         );
 
-    public async Task<LoomStore> ObserveAsync()
+    public async Task<LoomStore> ObserveAsync(string? datacenter = null)
     {
-        LoomOptions options = new();
+        LoomOptions options = new() { Datacenter = datacenter };
         Configure(options);
         return await ServingAsync(await LoomStore.OpenAsync(options));
     }

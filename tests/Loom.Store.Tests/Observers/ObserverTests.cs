@@ -113,6 +113,20 @@ internal sealed class ObserverTests
     }
 
     [Test]
+    public async Task ASourceThatIsCutOffHangsUpBeforeItRefusesCalls()
+    {
+        await using FedCluster cluster = await FedCluster.StartAsync(options =>
+            options.ElectionTimeout = TimeSpan.FromSeconds(10)
+        );
+        LoomStore observer = await cluster.ObserveAsync(home: 0);
+        await cluster.StopAsync(1);
+        await cluster.StopAsync(2);
+
+        await Wait.UntilAsync(() => observer.Status.Raft is { Source.IsNone: true, IsCutOff: true });
+        Assert.That(cluster[0].Status.Raft.NoQuorum, Is.False);
+    }
+
+    [Test]
     public async Task WithoutAQuorumAnObserverServesLocalReadsAndGoesOnWhenTheMembersReturn()
     {
         await using FedCluster cluster = await FedCluster.StartAsync();

@@ -59,7 +59,7 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
             if (matters && member.Id != state.Self && !member.IsMissing)
             {
                 long timeout = Math.Min(member.Report?.Silence ?? long.MaxValue, state.ReadLeaseDuration);
-                longest = Math.Max(longest, timeout + Math.Max(interval, 2 * member.RoundTripNanoseconds));
+                longest = Math.Max(longest, timeout + Math.Max(interval, 2 * member.CurrentRoundTripNanoseconds));
             }
         }
 
