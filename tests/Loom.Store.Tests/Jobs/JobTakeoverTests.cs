@@ -9,7 +9,7 @@ namespace Loom.Store.Tests.Jobs;
 /// <summary>Workers that die, pause or stop, and datacenters that die.</summary>
 internal sealed class JobTakeoverTests
 {
-    private static readonly TimeSpan Promised = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Promised = TimeSpan.FromSeconds(5);
 
     [Test]
     public async Task A_claim_never_ends_under_a_worker_that_is_alive()
@@ -137,7 +137,7 @@ internal sealed class JobTakeoverTests
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task The_jobs_of_a_dead_datacenter_go_on_elsewhere_within_15_s_and_each_is_finished_once(
+    public async Task The_jobs_of_a_dead_datacenter_go_on_elsewhere_within_5_s_and_each_is_finished_once(
         [Values] bool itLeads
     )
     {
