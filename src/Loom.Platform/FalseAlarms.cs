@@ -10,12 +10,18 @@ internal sealed class FalseAlarms
     private const long Memory = 600_000_000_000;
 
     private readonly (long At, long Silence)[] alarms = new (long, long)[8];
-    private int next;
 
+    /// <summary>The shortest alarm makes room. If the oldest did, a run of short ones would lower the bar.</summary>
     public void Add(long now, long silence)
     {
-        alarms[next] = (now, silence);
-        next = (next + 1) % alarms.Length;
+        int shortest = 0;
+        for (int i = 0; i < alarms.Length; i++)
+        {
+            alarms[i] = now - alarms[i].At < Memory ? alarms[i] : (now, 0);
+            shortest = alarms[i].Silence < alarms[shortest].Silence ? i : shortest;
+        }
+
+        alarms[shortest] = (now, silence);
     }
 
     /// <summary>A quarter more than the second longest silence of the last ten minutes; 0 without two.</summary>

@@ -14,6 +14,8 @@ internal sealed class Relay : IDisposable
     private long untilFrozen = long.MaxValue;
     private volatile bool isFrozen;
     private volatile byte[]? blocked;
+    private volatile byte[]? unanswered;
+    private volatile TcpClient? muted;
     private volatile int delayMilliseconds;
 
     /// <param name="endpoint">Where the node listens.</param>
@@ -36,6 +38,11 @@ internal sealed class Relay : IDisposable
 
     /// <summary>Freezes when the node has received this many more bytes.</summary>
     public void FreezeAfter(long bytes) => Interlocked.Exchange(ref untilFrozen, bytes);
+
+    /// <summary>The node gets the next request that holds these bytes. From then on, its connection carries no response.</summary>
+    public void MuteBehind(byte[] part) => unanswered = part;
+
+    public bool HasMuted => muted is not null;
 
     /// <summary>New connections work again. Those that were frozen have lost bytes.</summary>
     public void Thaw()
@@ -111,10 +118,15 @@ internal sealed class Relay : IDisposable
                     return;
                 }
 
+                if (unanswered is { } part && buffer.AsSpan(0, count).IndexOf(part) >= 0)
+                {
+                    (unanswered, muted) = (null, from);
+                }
+
                 await Task.Delay(delayMilliseconds, ended.Token);
             }
 
-            if (!isFrozen)
+            if (!isFrozen && to != muted)
             {
                 await to.GetStream().WriteAsync(buffer.AsMemory(0, count), ended.Token);
             }

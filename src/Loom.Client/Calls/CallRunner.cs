@@ -149,9 +149,12 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
             server.MarkSlow();
         }
 
+        // The client may have closed the connection itself, for a better one to the same endpoint.
+        bool hasOther = settings.Endpoints.Length > 1 || (servers.Server is { } next && next != server);
+
         // A caller can back off from an overload only if it is told. A write in doubt needs its outcome more.
         if (
-            !(call.MayRetry || (settings.Endpoints.Length > 1 && AttemptFailure.IsServerGone(error)))
+            !(call.MayRetry || (hasOther && AttemptFailure.IsServerGone(error)))
             || !(AttemptFailure.MayPass(error) || (call.IsInDoubt && error.Code == LoomErrorCode.Overloaded))
         )
         {

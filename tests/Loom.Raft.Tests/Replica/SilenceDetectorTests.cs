@@ -54,6 +54,25 @@ public sealed class SilenceDetectorTests
         Assert.That(alarms.LeastSilence(601_000 * Millisecond), Is.Zero);
     }
 
+    /// <summary>Seed 5003750: the bar fell again and again, and the elections never ended.</summary>
+    [Test]
+    public void Short_false_alarms_do_not_push_the_long_ones_out()
+    {
+        FalseAlarms alarms = new();
+        alarms.Add(0, 400);
+        alarms.Add(1, 400);
+        for (int second = 1; second < 700; second++)
+        {
+            alarms.Add(second * 1000 * Millisecond, 40);
+            Assert.That(
+                alarms.LeastSilence(second * 1000 * Millisecond),
+                second < 600 ? Is.EqualTo(500) : Is.AtMost(50)
+            );
+        }
+
+        Assert.That(alarms.LeastSilence(700_000 * Millisecond), Is.EqualTo(50));
+    }
+
     [TestCase(250, TestName = "An_observer_measures_an_idle_source")]
     [TestCase(5, TestName = "An_observer_measures_a_busy_source")]
     public void An_observer_measures_its_source(int gap)

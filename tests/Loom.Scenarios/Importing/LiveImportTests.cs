@@ -200,6 +200,24 @@ public sealed class LiveImportTests
         Assert.That(await cluster.Members[0].Channel.PutAsync("k"), Is.EqualTo(4));
     }
 
+    /// <summary>The client takes a new connection to the same member, and closes the old one under the call.</summary>
+    [Test]
+    public async Task A_switch_succeeds_although_the_response_to_its_last_step_is_lost()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await etcd.Channel.PutAsync("k");
+        etcd.Ctl("role add only-in-the-last-step");
+        using Relay relay = new(cluster.Members[0].Endpoint);
+        relay.MuteBehind("only-in-the-last-step"u8.ToArray());
+
+        string[] import = ["import", "--endpoints", relay.Endpoint, "--timeout", "60s"];
+        CommandRun run = await CommandRun.OfAsync([.. import, "--from", etcd.Endpoint, "--switch", "--no-wait"]);
+
+        Assert.That((run.Code, relay.HasMuted), Is.EqualTo((0, true)), run.Error);
+        await Assert.CatchAsync<RpcException>(() => etcd.Channel.PutAsync("k"));
+    }
+
     [Test]
     [Category(Tier.Full)]
     public async Task An_etcd_without_space_is_not_switched()
