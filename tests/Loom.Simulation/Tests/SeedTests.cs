@@ -59,6 +59,7 @@ internal sealed class SeedTests
         (987796, "the simulator demanded that a member converge which a late change had removed"),
         (3000065, "the simulator read a member that had joined after it had waited for all"),
         (2139149, "the simulator held up a snapshot for longer than it gives a healed cluster"),
+        (5003750, "short false alarms pushed the long ones out, and the elections never ended"),
     ];
 
     [Test]
