@@ -53,6 +53,9 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
     public IReadOnlyList<long> Whole =>
         [.. checkpoints.Where(kept => !kept.IsDamaged).Select(kept => kept.State.At.Index)];
 
+    /// <summary>Log index of a snapshot that is complete, and not adopted yet.</summary>
+    public long? Installed => installed?.State.At.Index;
+
     public OpenedRecords Open(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild)
     {
         underWay = false;

@@ -114,7 +114,14 @@ internal sealed class EntryDamage(SimCluster cluster)
             other != member && (other.IsUp || other.IsRepairing) && cluster.AreLinked(member, other)
         );
 
-    private bool HasState(long index) => cluster.Members.Any(member => member.Records.Whole.Any(held => held >= index));
+    private bool HasState(long index) =>
+        cluster.Members.Any(member => member.Records.Whole.Any(held => held >= index) || InstalledAt(member) >= index);
+
+    /// <summary>A snapshot is the member's state once its log begins there, also before the applier has switched (S3).</summary>
+    private static long? InstalledAt(SimMember member) =>
+        member.Records.Installed is { } at && OutlinedEnd.Read(member.Disk, Directory, null)?.Outline.BaseIndex == at
+            ? at
+            : null;
 
     private bool IsKeptElsewhere(in Entry entry, SimMember victim) =>
         cluster.Members[(int)(entry.Index % cluster.Members.Count)] is { IsUp: true, IsSpoiled: false } keeper

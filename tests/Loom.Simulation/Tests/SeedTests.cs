@@ -60,6 +60,7 @@ internal sealed class SeedTests
         (3000065, "the simulator read a member that had joined after it had waited for all"),
         (2139149, "the simulator held up a snapshot for longer than it gives a healed cluster"),
         (5003750, "short false alarms pushed the long ones out, and the elections never ended"),
+        (5008782, "the checker did not count a snapshot that was installed, and not switched to yet"),
     ];
 
     [Test]
