@@ -86,7 +86,7 @@ internal sealed class Coverage
     public long DataPausesReplaced { get; set; }
 
     /// <summary>
-    /// Leases that ended by time, and those that lived on although somebody said that they shall end.
+    /// Leases that ended by time, and those that outlived a command to expire them.
     /// </summary>
     public long LeasesEnded { get; set; }
 
