@@ -89,7 +89,8 @@ public sealed class LockHandle : IAsyncDisposable
 
     /// <summary>
     /// Releases the lock: its key is deleted, and the next waiter gets the lock at once. Cancels <see cref="Lost"/>
-    /// first. If the cluster cannot be reached, the key is deleted when the lease has expired. Never throws.
+    /// first. If the cluster cannot be reached, it returns within 3 s. The key is then deleted when the cluster responds
+    /// again, or when the lease has expired. Never throws.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

@@ -24,6 +24,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     // A change of leader takes less; who is cut off shall not hold up its host.
     private static readonly TimeSpan GivingBack = TimeSpan.FromSeconds(3);
 
+    private static readonly TimeSpan RevokePause = TimeSpan.FromMilliseconds(50);
+
     private readonly ILoomStore store;
     private readonly TimeProvider time;
     private readonly IClockBrake? brake;
@@ -163,8 +165,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gives the lease back, and with it the keys that hang on it. Where that fails, they go when its time has passed.
-    /// Never throws.
+    /// Gives the lease back, and with it the keys that hang on it. If the cluster cannot be reached, the tries go on in the
+    /// background until it responds or the store closes. Never throws.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -173,31 +175,55 @@ internal sealed class RenewedLease : IAsyncDisposable
         await stop.CancelAsync().ConfigureAwait(false);
         brake?.Dispose();
         await renewing.ConfigureAwait(false);
+
+        // The source of Lost is not disposed of: it is cancelled, so it holds nothing, and a late word that the lease
+        // is lost must find it.
+        stop.Dispose();
+
+        // A lease that was never confirmed carries no key. So an outage leaves at most one loop for each lease that was held.
+        if (!await TryRevokeAsync().ConfigureAwait(false) && trustedFor > TimeSpan.Zero)
+        {
+            _ = RevokeLaterAsync();
+        }
+    }
+
+    /// <summary>A restore or a new leader gives the lease all of its time again, and waiters would wait for that (H3).</summary>
+    private async Task RevokeLaterAsync()
+    {
+        int tries = 0;
+        do
+        {
+            await Task.Delay(Retries.Doubled(RevokePause, ++tries)).ConfigureAwait(false);
+        } while (!await TryRevokeAsync().ConfigureAwait(false));
+    }
+
+    /// <returns>False: the cluster could not be reached, and a later try may succeed.</returns>
+    private async ValueTask<bool> TryRevokeAsync()
+    {
         using CancellationTokenSource limit = new(GivingBack);
         for (int tries = 0; tries < MaxRevokes; tries++)
         {
             try
             {
                 await store.Leases.RevokeAsync(Id, limit.Token).ConfigureAwait(false);
-                IsRevoked = true;
-                break;
+                return IsRevoked = true;
             }
             catch (LoomException exception)
                 when (exception.Outcome == WriteOutcome.Unknown
                     || exception.Code is LoomErrorCode.LeaderChanged or LoomErrorCode.Overloaded
                 ) { }
-            catch (Exception exception)
-                when (exception is LoomException or OperationCanceledException or ObjectDisposedException)
+            catch (LoomException exception)
             {
-                // The lease has ended already, or the cluster cannot be reached. Then it ends by itself.
-                IsRevoked = exception is LoomException { Code: LoomErrorCode.LeaseNotFound };
-                break;
+                IsRevoked = exception.Code == LoomErrorCode.LeaseNotFound;
+                return !exception.MayRetryIfIdempotent;
+            }
+            catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
+            {
+                return exception is ObjectDisposedException;
             }
         }
 
-        // The source of Lost is not disposed of: it is cancelled, so it holds nothing, and a late word that the lease
-        // is lost must find it.
-        stop.Dispose();
+        return false;
     }
 
     private async ValueTask<TimeSpan> GrantAsync(TimeSpan timeToLive, CancellationToken cancellationToken)

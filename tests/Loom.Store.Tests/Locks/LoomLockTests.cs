@@ -382,6 +382,29 @@ internal sealed class LoomLockTests
         await NothingIsLeftAsync(store);
     }
 
+    /// <summary>An observer refuses calls just after its history has ended, and the restore has brought the lease back (H3).</summary>
+    [TestCase(RaftErrorCode.NoQuorum)]
+    [TestCase(RaftErrorCode.NewHistory)]
+    public async Task A_lock_that_could_not_be_released_is_free_as_soon_as_the_cluster_responds(RaftErrorCode refusal)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
+        int refused = 0;
+        node.Fault = _ =>
+        {
+            refused++;
+            return new RaftException(refusal, "not now");
+        };
+
+        await hold.DisposeAsync();
+        await Wait.UntilAsync(() => refused > 4);
+        node.Fault = null;
+
+        // The cluster's time stands still, so only the holder can end the lease.
+        await using LockHandle? next = await new LoomLock(store, "jobs").TryAcquireAsync(Wait.Timeout);
+        Assert.That(next, Is.Not.Null);
+    }
+
     /// <summary>A claim that is lost while it waits begins again at the end of the line, by itself.</summary>
     [Test]
     public async Task A_claim_that_is_lost_while_it_waits_begins_again()
