@@ -21,7 +21,8 @@ internal sealed class DataService(
     ResponseBudget responses,
     NodeAddresses addresses,
     OpenStreams streams,
-    HealthProbe health
+    HealthProbe health,
+    TimeSpan electionTimeout
 ) : Data.DataBase
 {
     private readonly DataOperations operations = new(responses);
@@ -35,6 +36,7 @@ internal sealed class DataService(
             ClusterId = raft.ClusterId,
             Datacenter = status.Configuration.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
             Ready = health.Refusal is null,
+            ElectionTimeoutMs = (uint)electionTimeout.TotalMilliseconds,
             Members =
             {
                 from member in status.Configuration.Members

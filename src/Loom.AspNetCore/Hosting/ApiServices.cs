@@ -62,7 +62,9 @@ internal static class ApiServices
         services.AddSingleton<AuditService>();
         services.AddSingleton<ImportService>();
         services.AddSingleton<ClusterStatusService>();
-        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<DataService>(provider, store()));
+        services.AddSingleton(provider =>
+            ActivatorUtilities.CreateInstance<DataService>(provider, store(), settings.ElectionTimeout)
+        );
         services.AddSingleton<GrpcHealthService>();
         services.AddSingleton(new ReflectionServiceImpl(GrpcServices.All));
         services.AddSingleton(new ReflectionV1ServiceImpl(GrpcServices.All));

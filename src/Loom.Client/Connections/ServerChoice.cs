@@ -18,9 +18,6 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private static readonly TimeSpan HomePause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LongestHomePause = TimeSpan.FromSeconds(30);
 
-    /// <summary>H2. A client cannot return from a later cluster, so it must not take a slow election for the end of its own.</summary>
-    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(3);
-
     private readonly ServerList known = new(settings);
     private readonly PingTimeout pings = new();
     private readonly CancellationTokenSource closed = new();
@@ -54,6 +51,9 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     public LoomException? Failure => failure;
 
     public bool IsClosed => closed.IsCancellationRequested;
+
+    /// <summary>H2. A client cannot return from a later cluster, so it must not take a slow election for the end of its own.</summary>
+    private TimeSpan LeaveTimeout => 3 * TimeSpan.FromMilliseconds(current?.Hello.ElectionTimeoutMs ?? 0);
 
     public void Start()
     {

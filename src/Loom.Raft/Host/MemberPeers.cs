@@ -117,16 +117,16 @@ internal sealed class MemberPeers
 
     private PeerStatus PeerOf(MemberId id, RaftNodeStatus status)
     {
-        (bool connected, double rtt, double suspicion) = Transport.StatusOf(id);
+        (bool connected, double rtt) = Transport.StatusOf(id);
         PeerStatus? known = status.Peers.FirstOrDefault(p => p.Id == id);
         return new PeerStatus(
             id,
             connected,
             known?.Match ?? 0,
-            double.IsNaN(rtt) ? known?.RttMilliseconds ?? double.NaN : rtt,
-            suspicion
+            double.IsNaN(rtt) ? known?.RttMilliseconds ?? double.NaN : rtt
         )
         {
+            IsHeard = Transport.Hears(id),
             ProtocolVersion = Formation.VersionWith(id),
             ClientUrls = Formation.ClientUrlsOf(id),
             Problem = Transport.ProblemOf(id),

@@ -143,7 +143,7 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
 
         SourceCandidate Candidate(PeerTarget peer)
         {
-            (bool connected, double rtt, _) = transport.StatusOf(peer.Id);
+            (bool connected, double rtt) = transport.StatusOf(peer.Id);
             return new SourceCandidate(peer.Id, peer.Datacenter == datacenter, peer.Id == leader, connected, rtt);
         }
     }

@@ -210,6 +210,7 @@ internal sealed class SourceFollower
         {
             if (e.GetBaseException() is SocketException { SocketErrorCode: SocketError.TimedOut })
             {
+                timeout.Expired();
                 Dialler.Suspect(connection.Source);
             }
 

@@ -5,8 +5,7 @@ namespace Loom.Raft;
 /// <param name="Connected">Its control channel is up.</param>
 /// <param name="Match">On the leader: index known durable there; elsewhere 0.</param>
 /// <param name="RttMilliseconds">Smoothed round-trip time, or NaN.</param>
-/// <param name="Suspicion">Phi of the accrual failure detector; 0 when never heard.</param>
-public sealed record PeerStatus(MemberId Id, bool Connected, long Match, double RttMilliseconds, double Suspicion)
+public sealed record PeerStatus(MemberId Id, bool Connected, long Match, double RttMilliseconds)
 {
     /// <summary>The version of the protocol between members that it speaks with this one; 0: it was not heard.</summary>
     public int ProtocolVersion { get; init; }
@@ -23,11 +22,8 @@ public sealed record PeerStatus(MemberId Id, bool Connected, long Match, double 
     /// </summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>
-    /// The connections to a frozen member stay open for a while, so its pings count too. A suspicion of 8 is the failure
-    /// detector's own threshold: about two seconds without a ping.
-    /// </summary>
-    internal bool IsHeard => Connected && Suspicion < Model.SilenceDetector.Threshold;
+    /// <summary>Its pings or responses arrive. The connections to a frozen member stay open for a while.</summary>
+    internal bool IsHeard { get; init; }
 
     /// <summary>Its monotonic clock, compared with this member's.</summary>
     internal Model.ClockReading Clock { get; init; }

@@ -7,11 +7,10 @@ namespace Loom.Raft.Model;
 /// failure detector. Times are ns, and come as arguments. Not safe for several threads.
 /// </summary>
 /// <param name="interval">The expected time between two beats.</param>
-/// <param name="leastDeviation">Even a link without jitter gets about five of these beyond the interval.</param>
-internal sealed class SilenceDetector(long interval, long leastDeviation)
+internal sealed class SilenceDetector(long interval)
 {
     /// <summary>By the beats so far, a live peer is this silent once in 10^8 times.</summary>
-    public const double Threshold = 8;
+    private const double Threshold = 8;
 
     /// <summary>Fewer beats say little about a link.</summary>
     private const int LeastBeats = 8;
@@ -25,9 +24,10 @@ internal sealed class SilenceDetector(long interval, long leastDeviation)
     private readonly PhiAccrualFailureDetector phi = new(TimeSpan.FromTicks(interval / 100))
     {
         Threshold = double.MaxValue,
-        MinStdDeviation = TimeSpan.FromTicks(leastDeviation / 100),
+        MinStdDeviation = TimeSpan.FromTicks(LeastDeviationOf(interval) / 100),
     };
 
+    private readonly long leastDeviation = LeastDeviationOf(interval);
     private readonly long halfInterval = interval / 2;
 
     /// <summary>The sum of the learned gaps. It is the clock that DotNext sees.</summary>
@@ -38,10 +38,6 @@ internal sealed class SilenceDetector(long interval, long leastDeviation)
 
     /// <summary>With perfectly even gaps, DotNext's phi can become NaN for good (findings/dotnext-phi-even-beats.sh).</summary>
     private long dither = 50_000;
-
-    /// <summary>For heartbeats: 178 ms on a quiet link with the default interval.</summary>
-    public SilenceDetector(long interval)
-        : this(interval, Math.Max(SchedulingDeviation, interval * 15 / 100)) { }
 
     /// <summary>The shortest unusual silence; long.MaxValue while too few beats are known.</summary>
     public long Timeout => beats < LeastBeats ? long.MaxValue : unusual;
@@ -91,6 +87,9 @@ internal sealed class SilenceDetector(long interval, long leastDeviation)
 
         return above;
     }
+
+    /// <summary>A link without jitter gets about five of these beyond the interval: 178 ms in all with the default one.</summary>
+    private static long LeastDeviationOf(long interval) => Math.Max(SchedulingDeviation, interval * 15 / 100);
 
     private static Timestamp StampOf(long time) => new(TimeSpan.FromTicks(time / 100));
 }

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using Loom.Raft.Model;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
@@ -67,11 +66,6 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
                     Take(kind, body, connection.Source, clusterId);
                 }
             }
-        }
-        catch (Exception e) when (e.GetBaseException() is SocketException { SocketErrorCode: SocketError.TimedOut })
-        {
-            timeout.Expired();
-            throw;
         }
         finally
         {

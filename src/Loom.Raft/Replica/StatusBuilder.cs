@@ -31,7 +31,7 @@ internal sealed class StatusBuilder(
         for (int i = 0; i < rows.Length; i++)
         {
             long rtt = peers[i].RoundTripNanoseconds;
-            rows[i] = new PeerStatus(peers[i].Id, false, peers[i].Match, rtt == 0 ? double.NaN : rtt / 1e6, 0);
+            rows[i] = new PeerStatus(peers[i].Id, false, peers[i].Match, rtt == 0 ? double.NaN : rtt / 1e6);
         }
 
         List<MemberId> missing = [];

@@ -4,7 +4,7 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Round-trip time, clock and suspicion of one peer. Fed by pings, which travel between all members at a fixed rate. They
+/// Round-trip time, clock and silence of one peer. Fed by pings, which travel between all members at a fixed rate. They
 /// are too rare for a failover: that goes by heartbeats (Replica/FailureDetector). Takes time as an argument.
 /// </summary>
 internal sealed class PeerHealth(long pingInterval)
@@ -12,7 +12,6 @@ internal sealed class PeerHealth(long pingInterval)
     private const long Never = long.MinValue;
 
     private readonly object gate = new();
-    private readonly SilenceDetector pings = new(pingInterval, pingInterval / 2);
     private readonly ClockComparison clocks = new();
     private readonly long[] roundTrips = new long[4];
     private int pongs;
@@ -46,7 +45,6 @@ internal sealed class PeerHealth(long pingInterval)
     {
         lock (gate)
         {
-            pings.Learn(pingAt == Never ? pingInterval : now - pingAt);
             pingAt = now;
         }
     }
@@ -86,15 +84,6 @@ internal sealed class PeerHealth(long pingInterval)
         lock (gate)
         {
             return pingAt != Never && now - Math.Max(pingAt, answeredPingAt) > 3 * pingInterval;
-        }
-    }
-
-    /// <summary>0 when never heard; infinite silence is reported as 100.</summary>
-    public double Suspicion(long now)
-    {
-        lock (gate)
-        {
-            return pingAt == Never ? 0 : Math.Min(100, pings.Suspicion(Math.Max(0, now - pingAt)));
         }
     }
 }

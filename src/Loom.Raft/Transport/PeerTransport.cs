@@ -142,11 +142,9 @@ internal sealed class PeerTransport : IDisposable
     public bool Hears(MemberId id) =>
         Find(id) is { } peer && peer.IsUp(ChannelKind.Control) && !peer.Health.HasMissedPings(context.Now());
 
-    /// <summary>Connected, round trip in ms (NaN: unknown), suspicion.</summary>
-    public (bool Connected, double Rtt, double Suspicion) StatusOf(MemberId id) =>
-        Find(id) is { } peer
-            ? (peer.IsUp(ChannelKind.Control), peer.Health.RttMilliseconds, peer.Health.Suspicion(context.Now()))
-            : (false, double.NaN, 0);
+    /// <summary>Connected, and the round trip in ms (NaN: unknown).</summary>
+    public (bool Connected, double Rtt) StatusOf(MemberId id) =>
+        Find(id) is { } peer ? (peer.IsUp(ChannelKind.Control), peer.Health.RttMilliseconds) : (false, double.NaN);
 
     /// <summary>Asks every peer's channels to try again now: what this member has to say has changed.</summary>
     public void Redial()

@@ -186,9 +186,10 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
         : call();
 
     private PeerStatus PeerOf(MemberId id, RaftNodeStatus status) =>
-        (status.Peers.FirstOrDefault(peer => peer.Id == id) ?? new PeerStatus(id, false, 0, double.NaN, 0)) with
+        (status.Peers.FirstOrDefault(peer => peer.Id == id) ?? new PeerStatus(id, false, 0, double.NaN)) with
         {
             Connected = loop.Network.IsUp(member.Id, id),
+            IsHeard = loop.Network.IsUp(member.Id, id),
             ProtocolVersion = FeatureLevel.Newest,
         };
 }

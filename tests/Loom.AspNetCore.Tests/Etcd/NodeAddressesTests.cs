@@ -17,7 +17,7 @@ internal sealed class NodeAddressesTests
         Member other = new(new MemberId(77), 1, "b", "west", MemberRole.Voter, [], logged is null ? [] : [logged]);
         RaftNodeStatus raft = store.Status.Raft with
         {
-            Peers = [new PeerStatus(other.Id, isConnected, 0, 0, 0) { ClientUrls = ["http://greeting:2379"] }],
+            Peers = [new PeerStatus(other.Id, isConnected, 0, 0) { ClientUrls = ["http://greeting:2379"] }],
         };
 
         Assert.That(new NodeAddresses().Of(other, raft), Is.EqualTo(new[] { shown }));

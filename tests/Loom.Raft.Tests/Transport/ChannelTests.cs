@@ -86,7 +86,7 @@ public sealed class ChannelTests
     }
 
     [Test]
-    public void Round_trip_and_suspicion_are_known()
+    public void The_round_trip_is_known()
     {
         using Pair pair = new(new ChannelSettings { PingInterval = 20_000_000, SilenceLimit = 60_000_000_000 });
         pair.WaitUntilUp();

@@ -116,7 +116,7 @@ public sealed class FollowingTests
     [Test]
     public async Task A_client_does_not_leave_its_cluster_within_the_time_of_a_slow_election()
     {
-        await using Site site = await ThreeAsync();
+        await using Site site = new(await Clusters.NewThree(null, "--election-timeout", "3s").ServeAsync());
         await using Site restored = await OneAsync();
         await PutAsync(await site.ConnectAsync(), "k/kept");
         restored.Restore(site.Save());
@@ -133,7 +133,7 @@ public sealed class FollowingTests
         site.Cluster["west"].Kill();
 
         await EndsAsync(watches[0], "was restored or recovered");
-        Assert.That(Stopwatch.GetElapsedTime(lost).TotalSeconds, Is.GreaterThan(3));
+        Assert.That(Stopwatch.GetElapsedTime(lost).TotalSeconds, Is.GreaterThan(9));
     }
 
     /// <summary>Two of the endpoints stay dead, as after a recovery. The leases would outlast the test.</summary>

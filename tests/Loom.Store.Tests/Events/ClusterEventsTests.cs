@@ -1,10 +1,11 @@
 using Loom.Raft;
 using Loom.TestSupport;
+using Microsoft.Extensions.Logging;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Events;
 
-/// <summary>The events of real stores, none of which has a log.</summary>
+/// <summary>The events of real stores.</summary>
 internal sealed class ClusterEventsTests
 {
     private string root = "";
@@ -79,7 +80,10 @@ internal sealed class ClusterEventsTests
     [Category(Tier.Slow)]
     public async Task One_member_tells_what_all_saw_of_a_loss_a_return_and_a_change_of_members()
     {
-        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, _ => { });
+        RecordedLog errors = new(LogLevel.Error);
+        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>
+            options.LoggerFactory = options.Name == "m0" ? errors : null
+        );
         await UntilAsync(cluster[0], e => e is { Name: "LeaderElected", Member: "m1", Datacenter: "dc1" });
 
         // The journal of m1 must have seen m2 connected. Its next look comes with a change that it reports.
@@ -102,6 +106,7 @@ internal sealed class ClusterEventsTests
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
         await UntilAsync(cluster[0], e => e is { Name: "QuorumLost", Member: "m0" });
+        await Wait.UntilAsync(() => errors.Lines.Any(line => line.Contains("hears no leader with a quorum")));
     }
 
     private static async Task UntilAsync(LoomStore store, Func<LoomEvent, bool> wanted) =>

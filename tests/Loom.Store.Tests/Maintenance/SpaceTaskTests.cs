@@ -190,5 +190,5 @@ internal sealed class SpaceTaskTests
         new(new MemberId(id), id, $"m{id}", "dc", role, [], []);
 
     private static PeerStatus Peer(ulong id, long match, bool connected = true) =>
-        new(new MemberId(id), connected, match, 1, 0);
+        new(new MemberId(id), connected, match, 1);
 }

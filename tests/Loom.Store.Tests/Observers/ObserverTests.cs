@@ -93,7 +93,7 @@ internal sealed class ObserverTests
     }
 
     [Test]
-    public async Task AnObserverLeavesASourceThatIsSilent()
+    public async Task AnObserverLeavesASourceThatIsSilentAndReturnsWhenItResponds()
     {
         string behind = $"127.0.0.1:{FreePorts.Take()}";
         using Relay relay = new(behind);
@@ -110,20 +110,42 @@ internal sealed class ObserverTests
 
         Assert.That(observer.Get(Utf8("a"))?.Version, Is.EqualTo(1));
         Assert.That(observer.Status.Raft.Source, Is.Not.EqualTo(cluster.Members[1].Id));
+
+        relay.Thaw();
+        await cluster.UntilFedByAsync(observer, 1);
     }
 
     [Test]
-    public async Task ASourceThatIsCutOffHangsUpBeforeItRefusesCalls()
+    public async Task ASourceThatIsCutOffHangsUpBeforeItRefusesCallsButGoesOnWithACopy()
     {
         await using FedCluster cluster = await FedCluster.StartAsync(options =>
             options.ElectionTimeout = TimeSpan.FromSeconds(10)
         );
+        for (int i = 0; i < 10; i++)
+        {
+            await cluster[0].PutAsync(Utf8($"large/{i}"), new byte[1_000_000]);
+        }
+
         LoomStore observer = await cluster.ObserveAsync(home: 0);
+        using RawObserver copying = new(cluster.Members[0], after: 0, largestWrite: 1);
+        _ = copying.Connection.Receive(int.MaxValue);
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
 
-        await Wait.UntilAsync(() => observer.Status.Raft is { Source.IsNone: true, IsCutOff: true });
+        await Wait.UntilAsync(() =>
+        {
+            copying.Ping();
+            return observer.Status.Raft.Source.IsNone;
+        });
         Assert.That(cluster[0].Status.Raft.NoQuorum, Is.False);
+
+        // More than the sockets have held. It throws if the source has hung up.
+        for (int received = 0; received < 7_000_000; )
+        {
+            received += copying.Connection.Receive(int.MaxValue).Body.Length;
+        }
+
+        await Wait.UntilAsync(() => observer.Status.Raft.IsCutOff);
     }
 
     [Test]

@@ -42,6 +42,12 @@ internal sealed class RawObserver : IDisposable
     /// <summary>Sends bytes that need not be a whole frame.</summary>
     public void Send(ReadOnlySpan<byte> bytes) => socket.Send(bytes);
 
+    public void Ping()
+    {
+        _ = Connection.Begin();
+        Connection.Send(FrameKind.Ping);
+    }
+
     /// <summary>Reads until the source hangs up. Only a source that never does so makes it wait for long.</summary>
     public bool IsHungUp()
     {
@@ -50,8 +56,7 @@ internal sealed class RawObserver : IDisposable
             for (long end = Environment.TickCount64 + 60_000; Environment.TickCount64 < end; )
             {
                 _ = Connection.Receive(int.MaxValue);
-                _ = Connection.Begin();
-                Connection.Send(FrameKind.Ping);
+                Ping();
             }
 
             return false;
