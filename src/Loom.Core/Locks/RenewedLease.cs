@@ -251,7 +251,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         try
         {
-            TimeSpan pause = interval;
+            TimeSpan pause = UntilRenewal();
             while (true)
             {
                 Task pausing = Task.Delay(pause, time, stopped);
@@ -260,7 +260,7 @@ internal sealed class RenewedLease : IAsyncDisposable
 
                 // What its holder was told to be lost must not be kept alive behind its back (F2): others wait for it.
                 Lost.ThrowIfCancellationRequested();
-                pause = await TryRenewAsync(stopped).ConfigureAwait(false) ? interval : interval / 4;
+                pause = await TryRenewAsync(stopped).ConfigureAwait(false) ? UntilRenewal() : interval / 4;
             }
         }
         catch (OperationCanceledException) { }
@@ -269,6 +269,9 @@ internal sealed class RenewedLease : IAsyncDisposable
             brake?.Dispose();
         }
     }
+
+    /// <summary>The trust counts from when the last request was sent. So a slow response shortens the pause.</summary>
+    private TimeSpan UntilRenewal() => interval - Shorter(time.GetElapsedTime(TrustedFrom), interval);
 
     /// <summary>
     /// One renewal. False: not confirmed, and worth another try soon. A try that hangs is not waited for: the next one

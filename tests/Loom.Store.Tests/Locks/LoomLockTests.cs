@@ -47,6 +47,29 @@ internal sealed class LoomLockTests
         Assert.That(lease.Lives);
     }
 
+    /// <summary>The cluster forms or elects for 20 s. The holder trusts the lease for 27 s, and renews it every 10 s.</summary>
+    [Test]
+    public async Task A_lease_whose_grant_was_slow_is_renewed_at_once()
+    {
+        FakeTimeProvider time = new();
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        node.Delay = () =>
+        {
+            node.Delay = null;
+            time.Advance(TimeSpan.FromSeconds(20));
+            return Task.CompletedTask;
+        };
+        await using LockHandle hold = await new LoomLock(
+            store,
+            "jobs",
+            new LoomLockOptions { TimeToLive = TimeSpan.FromSeconds(30), TimeProvider = time }
+        ).AcquireAsync();
+
+        await Wait.UntilAsync(() => hold.RenewedLease.Used == 0);
+        time.Advance(TimeSpan.FromSeconds(9));
+        Assert.That(hold.IsHeld);
+    }
+
     [Test]
     public async Task The_holder_cannot_put_a_key_into_the_queue_of_its_lock()
     {
