@@ -37,29 +37,33 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
     }
 
     /// <summary>A full response may lack the first entry, which the read waits for. Null: the source did not respond.</summary>
-    private static List<Entry>? Ask(UnreadableEntries damage, Func<WantedEntries, LogCopies?> source)
+    private static LogCopies? Ask(UnreadableEntries damage, Func<WantedEntries, LogCopies?> source)
     {
-        List<Entry>? all = source(damage.Wanted)?.Entries;
-        if (all is not { Count: > 0 } || all.Exists(copy => copy.Index == damage.First))
+        LogCopies? all = source(damage.Wanted);
+        if (all is not { Entries.Count: > 0 } || all.Entries.Exists(copy => copy.Index == damage.First))
         {
             return all;
         }
         return source(new([damage.Wanted.Runs[^1] with { Last = damage.First }], [])) is { } first
-            ? [.. all, .. first.Entries]
+            ? first with
+            {
+                Entries = [.. all.Entries, .. first.Entries],
+            }
             : null;
     }
 
     private void Fetch(UnreadableEntries damage, MemberId[] others)
     {
-        List<Entry> copies = Ask(damage, running.Directory.FindEntries) ?? [];
+        List<Entry> copies = Ask(damage, running.Directory.FindEntries)?.Entries ?? [];
         bool IsFound() => copies.Exists(copy => copy.Index == damage.First);
-        bool allResponded = true;
+        (bool allResponded, long highestBase) = (true, 0);
         foreach (MemberId other in others.TakeWhile(_ => !IsFound() && !context.IsStopping))
         {
-            List<Entry>? found = Ask(damage, wanted =>
+            LogCopies? found = Ask(damage, wanted =>
                 LogSources.Call(running.Peers.Transport, other, wanted, CancellationToken.None)
             );
-            copies.AddRange(found ?? []);
+            copies.AddRange(found?.Entries ?? []);
+            highestBase = Math.Max(highestBase, found?.Base.Index ?? 0);
             allResponded &= found is not null;
         }
 
@@ -71,11 +75,20 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
                 damage.First,
                 damage.Error.File,
                 damage.Error.Offset,
-                IsFound() ? "The member goes on with a copy" : "No member that responds has a copy"
+                IsFound() ? "The member goes on with a copy"
+                    : damage.First <= highestBase ? "Another member's state holds it"
+                    : "No member that responds has a copy"
             );
         }
         context.Inbox.Post(
-            new EntriesFetched(damage.First, damage.Last, copies, allResponded && !context.IsStopping, damage.Error)
+            new EntriesFetched(
+                damage.First,
+                damage.Last,
+                copies,
+                highestBase,
+                allResponded && !context.IsStopping,
+                damage.Error
+            )
         );
         Volatile.Write(ref nextAt, context.Now() + (IsFound() ? 0 : RetryInterval));
     }

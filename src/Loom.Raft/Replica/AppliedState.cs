@@ -19,6 +19,9 @@ internal sealed class AppliedState(
     ReplicaEffects effects
 )
 {
+    /// <summary>A damaged entry that another member has only in its state (L11). 0: there was none.</summary>
+    private long compactedEntry;
+
     /// <summary>The applier cannot go on with this state. A member that has got further has a better one (S9).</summary>
     public bool LacksData { get; set; }
 
@@ -35,7 +38,7 @@ internal sealed class AppliedState(
         }
 
         stateSwitch.Advance(proposer);
-        stateSwitch.NoticeWanted(exchange.IsQuarantined || LacksData);
+        stateSwitch.NoticeWanted(exchange.IsQuarantined || LacksData || compactedEntry == applyQueue.HandedOver + 1);
         core.LacksState = stateSwitch.Wanted is not null || stateSwitch.IsUnderWay;
         reads.ServeLeased(applyQueue.Applied);
     }
@@ -78,13 +81,20 @@ internal sealed class AppliedState(
 
     /// <summary>
     /// A damaged entry has no copy (L11). If it is applied, a checkpoint takes its place, and members that lack it get a
-    /// snapshot. Otherwise this member cannot go on.
+    /// snapshot. If another member's state holds it, this member takes a snapshot. Otherwise this member cannot go on.
     /// </summary>
     public void OnEntryLost(long now, EntriesFetched lost)
     {
         if (lost.First <= checkpoints.Index && !exchange.IsQuarantined)
         {
             checkpoints.CutDamaged(now, lost.Last);
+        }
+        else if (lost.First <= lost.HighestBase)
+        {
+            compactedEntry = lost.First;
+#if LOOM_MUTATIONS
+            compactedEntry = Diagnostics.Mutations.On("L11-no-snapshot-for-lost-entry") ? 0 : compactedEntry;
+#endif
         }
         else if (lost.AllResponded && lost.First > applyQueue.HandedOver)
         {

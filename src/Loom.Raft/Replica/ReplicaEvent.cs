@@ -57,12 +57,14 @@ internal sealed record LogPaused(string? Reason) : ReplicaEvent;
 /// <param name="First">The first entry that was asked for.</param>
 /// <param name="Last">The last one.</param>
 /// <param name="Copies">Those that were found.</param>
+/// <param name="HighestBase">Of the logs that were searched. A state holds the entries up to it.</param>
 /// <param name="AllResponded">No member is left that may have more.</param>
 /// <param name="Damage">What the read has met.</param>
 internal sealed record EntriesFetched(
     long First,
     long Last,
     IReadOnlyList<Entry> Copies,
+    long HighestBase,
     bool AllResponded,
     CorruptionException Damage
 ) : ReplicaEvent;

@@ -95,11 +95,19 @@ internal sealed class EntryDamage(SimCluster cluster)
     public EntriesFetched Fetch(SimMember member, UnreadableEntries damage)
     {
         SimMember[] sources = [member, .. SourcesOf(member)];
-        Entry[] copies = [.. sources.SelectMany(source => Find(source, damage.Wanted).Entries)];
+        LogCopies[] found = [.. sources.Select(source => Find(source, damage.Wanted))];
+        Entry[] copies = [.. found.SelectMany(log => log.Entries)];
         cluster.Coverage.EntriesPatched += copies.Length;
 
         // No member ends itself here: the keeper of an entry has a copy or a state, and a snapshot may still come.
-        return new(damage.First, damage.Last, copies, AllResponded: false, damage.Error);
+        return new(
+            damage.First,
+            damage.Last,
+            copies,
+            found.Max(log => log.Base.Index),
+            AllResponded: false,
+            damage.Error
+        );
     }
 
     private static LogCopies Find(SimMember source, WantedEntries wanted) =>

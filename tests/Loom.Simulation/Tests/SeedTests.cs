@@ -61,6 +61,7 @@ internal sealed class SeedTests
         (2139149, "the simulator held up a snapshot for longer than it gives a healed cluster"),
         (5003750, "short false alarms pushed the long ones out, and the elections never ended"),
         (5008782, "the checker did not count a snapshot that was installed, and not switched to yet"),
+        (5010377, "a running member waited for a damaged entry that the others had only in their states"),
     ];
 
     [Test]
