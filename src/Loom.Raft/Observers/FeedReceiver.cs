@@ -49,6 +49,7 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
         timeout.Begin();
         try
         {
+            Take(connection.FirstHeartbeat!);
             while (true)
             {
                 // A snapshot would begin again at the next source, so it gets all the time.

@@ -22,6 +22,9 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
 
     public MemberId Source => connection.Peer;
 
+    /// <summary>The source's confirmation, which names the leader. Null: the source does not feed yet.</summary>
+    public FeedBatch? FirstHeartbeat { get; private set; }
+
     /// <summary>Asks for the entries behind an index, and waits until the source has confirmed that it is current.</summary>
     /// <param name="request">What the observer has.</param>
     /// <returns>Null: the source feeds. Otherwise it sends nothing, and has this history in place of the observer's.</returns>
@@ -45,6 +48,7 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
             );
         }
 
+        FirstHeartbeat = FeedCodec.DecodeBatch(body.Span);
         return null;
     }
 

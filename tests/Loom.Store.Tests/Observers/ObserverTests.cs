@@ -21,6 +21,7 @@ internal sealed class ObserverTests
         await using FedCluster cluster = await FedCluster.StartAsync();
         await PutAsync(cluster[0], "before");
         LoomStore observer = await cluster.ObserveAsync(home: 2);
+        Assert.That(observer.Status.Raft.Term, Is.Positive, "without a term it refuses calls that require a leader");
         Assert.That(observer.Get(Utf8("before")), Is.Not.Null);
 
         await PutAsync(observer, "own", bytes: 1_000_000);
