@@ -34,6 +34,9 @@ internal sealed class LeaderPlacement(
     public const long LeastWrites = 300;
 
     private readonly SortedDictionary<string, long> countedBefore = new(StringComparer.Ordinal);
+
+    /// <summary>When each voter last reported that it does not hear another one.</summary>
+    private readonly SortedDictionary<(MemberId Reporter, MemberId Missed), long> missedAt = [];
     private long windowBegan = long.MinValue;
     private long movedAt = long.MinValue;
     private int attempts;
@@ -51,12 +54,16 @@ internal sealed class LeaderPlacement(
     /// </summary>
     public long CutTimeout => 9 * electionTimeout / 4;
 
+    /// <summary>A member that loses packets is heard by each voter in turn. So a voter that has missed it lately is no better.</summary>
+    private long SteadyTime => 10 * electionTimeout;
+
     private long Wait => health << attempts;
 
     /// <summary>This member does not lead.</summary>
     public void Forget()
     {
         (rests, cutMoves) = (true, (0, long.MinValue));
+        missedAt.Clear();
         countedBefore.Clear();
         windowBegan = long.MinValue;
     }
@@ -69,6 +76,7 @@ internal sealed class LeaderPlacement(
     {
         long now = members.Now;
         NoteReturn(now);
+        NoteMissed(current, now);
         string? busiest = Busiest(current, writes, now);
 
         // The callers of the lost member fail meanwhile. So only attempts that have failed delay this move.
@@ -109,6 +117,25 @@ internal sealed class LeaderPlacement(
         attempts = cameBack ? Math.Min(attempts + 1, MostAttempts) : 0;
     }
 
+    private void NoteMissed(Configuration current, long now)
+    {
+        foreach (PeerView peer in members.Peers)
+        {
+            if (peer.Hears == 0 || current.Find(peer.Id)?.Role != MemberRole.Voter)
+            {
+                continue;
+            }
+
+            for (int i = 0; i < current.Members.Count; i++)
+            {
+                if ((peer.Hears & (1UL << i)) == 0 && current.Members[i].Role == MemberRole.Voter)
+                {
+                    missedAt[(peer.Id, current.Members[i].Id)] = now;
+                }
+            }
+        }
+    }
+
     /// <summary>
     /// A voter that hears everything that this leader hears, and a member that this leader has lost. Where no such voter
     /// exists, another leader would lose a member, too.
@@ -128,7 +155,9 @@ internal sealed class LeaderPlacement(
             ulong needed = heard | (1UL << i);
             foreach (PeerView peer in members.Peers)
             {
-                if ((peer.Hears & needed) == needed && MayLead(current, peer.Id) is { } better)
+                bool isSteady =
+                    !missedAt.TryGetValue((peer.Id, lost.Id), out long at) || members.Now - at >= SteadyTime;
+                if (isSteady && (peer.Hears & needed) == needed && MayLead(current, peer.Id) is { } better)
                 {
                     return new BetterLeader(better.Id, $"{better.Name} hears {lost.Name}, and this leader does not");
                 }

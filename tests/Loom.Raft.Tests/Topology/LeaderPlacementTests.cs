@@ -117,6 +117,19 @@ public sealed class LeaderPlacementTests
         Assert.That((better?.Target.Value, better?.Reason), Is.EqualTo((2UL, "m2 hears m3, and this leader does not")));
     }
 
+    /// <summary>Member 3 loses packets. Each move would hold up the callers of the two others, and would not last.</summary>
+    [Test]
+    public void A_voter_that_hears_the_lost_member_only_now_and_then_does_not_take_over()
+    {
+        LeaderPlacement placement = new([], 60 * Second, Second, members);
+        for (int second = 0; second <= 60; second++)
+        {
+            Assert.That(Cut(placement, second % 6 == 0 ? 0b011 : All), Is.Null);
+        }
+
+        Assert.That(SecondsOfCut(placement), Is.EqualTo(10));
+    }
+
     [Test]
     public void Each_new_cut_moves_the_leader_as_soon_as_the_first()
     {
