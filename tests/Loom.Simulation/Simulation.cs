@@ -156,6 +156,10 @@ internal sealed class Simulation
                 HasLostLearner()
                 && cluster.Scheduler.RunUntil(cluster.Scheduler.Now + (2 * Replacement.LearnerTimeout), IsSettled)
             )
+            && !(
+                JoinIntoOneQuorum()
+                && cluster.Scheduler.RunUntil(cluster.Scheduler.Now + (2 * Promotion.Timeout), IsSettled)
+            )
             && !IsSettledWithoutWorkload(bound)
         )
         {
@@ -202,6 +206,17 @@ internal sealed class Simulation
             && running != m.Id
             && now.Find(running)?.Name == m.Name
         );
+    }
+
+    /// <summary>
+    /// The votes of all joining members together would let one datacenter acknowledge writes alone (E10). The first of them
+    /// waits for the others, for half a minute of the leader's clock.
+    /// </summary>
+    private bool JoinIntoOneQuorum()
+    {
+        Configuration now = cluster.Checker.Membership.Newest.Configuration;
+        Member[] joining = [.. now.Members.Where(m => m.Role == MemberRole.Joining)];
+        return DatacenterChecker.NeedsTwo(now) && !DatacenterChecker.NeedsTwo(VoteMove.Of(now, [], joining).Wanted);
     }
 
     private bool IsSettled()
