@@ -53,7 +53,8 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     public bool IsClosed => closed.IsCancellationRequested;
 
     /// <summary>H2. A client cannot return from a later cluster, so it must not take a slow election for the end of its own.</summary>
-    private TimeSpan LeaveTimeout => 3 * TimeSpan.FromMilliseconds(current?.Hello.ElectionTimeoutMs ?? 0);
+    private TimeSpan LeaveTimeout =>
+        3 * TimeSpan.FromMilliseconds(Math.Max(1000, current?.Hello.ElectionTimeoutMs ?? 0));
 
     public void Start()
     {
