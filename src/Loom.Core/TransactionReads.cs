@@ -92,6 +92,19 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         }
     }
 
+    /// <summary>Where the function is now.</summary>
+    public ReadPosition Begin(ILoomStore source)
+    {
+        lock (Gate)
+        {
+            ThrowIfEnded();
+            HasRead = true;
+            return IsOn(source)
+                ? new ReadPosition(Writes, Writes.Count, planned)
+                : throw TransactionErrors.Unprotected("a read of another store, or a direct read through a decorator");
+        }
+    }
+
     /// <summary>The revision of the reads, which is <paramref name="now"/> if there was none yet.</summary>
     public Revision Pin(ILoomStore source, Revision now)
     {
@@ -205,6 +218,26 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         };
     }
 
+    /// <summary>The commit holds only if these pairs are unchanged, and no key of the range was put since the reads.</summary>
+    public void Protect(KeyRange seen, IReadOnlyList<KeyValue> pairs, bool remembers = false)
+    {
+        lock (Gate)
+        {
+            // The commit has taken the conditions, and the function has not awaited this read.
+            ThrowIfEnded();
+            if (Set.Count <= ReadSet.MaxConditions)
+            {
+                Set.AddRange(seen, pairs, Revision);
+                Set.Remember(remembers ? pairs : []);
+            }
+
+            if (Set.Count > ReadSet.MaxConditions)
+            {
+                throw TransactionErrors.TooManyReads();
+            }
+        }
+    }
+
     private static bool IsInKeyOrder(RangeQuery query) => query.SortTarget == SortTarget.Key && !query.IsFiltered;
 
     private bool IsOn(ILoomStore other) =>
@@ -223,18 +256,6 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         {
             hasEnded |= planned.IsCompleted;
             return hasEnded ? null : planned;
-        }
-    }
-
-    private ReadPosition Begin(ILoomStore source)
-    {
-        lock (Gate)
-        {
-            ThrowIfEnded();
-            HasRead = true;
-            return IsOn(source)
-                ? new ReadPosition(Writes, Writes.Count, planned)
-                : throw TransactionErrors.Unprotected("a read of another store, or a direct read through a decorator");
         }
     }
 
@@ -279,39 +300,34 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
                 fetches[i] = merges[i].ToFetch();
             }
 
-            // Each write of a map without indexes asks for the same absent key.
-            if (source == store && queries is [{ } only] && Set.IsAbsent(only.Range))
+            // Each write of a map without indexes asks for the same absent key, and an update for the key that it has read.
+            if (source == store && queries is [{ } only] && Set.Recall(only.Range) is { } pairs)
             {
-                results = [new() { Revision = new Revision(Revision), Count = 0 }];
+                results =
+                [
+                    new()
+                    {
+                        Revision = new Revision(Revision),
+                        Pairs = pairs,
+                        Count = pairs.Length,
+                    },
+                ];
             }
         }
 
         results ??= await FetchPinnedAsync(source, fetches, at).ConfigureAwait(false);
         for (int i = 0; i < results.Length; i++)
         {
-            Protect(merges[i].Seen(results[i]), results[i]);
+            if (!at.IsImplied)
+            {
+                bool remembers = source == store && store is not ILoomLocalStore && !fetches[i].KeysOnly;
+                Protect(merges[i].Seen(results[i]), results[i].Pairs, remembers);
+            }
+
             results[i] = merges[i].ResultOf(results[i], Revision);
         }
 
         return results;
-    }
-
-    private void Protect(KeyRange seen, RangeResult stored)
-    {
-        lock (Gate)
-        {
-            // The commit has taken the conditions, and the function has not awaited this read.
-            ThrowIfEnded();
-            if (Set.Count <= ReadSet.MaxConditions)
-            {
-                Set.AddRange(seen, stored.Pairs, Revision);
-            }
-
-            if (Set.Count > ReadSet.MaxConditions)
-            {
-                throw TransactionErrors.TooManyReads();
-            }
-        }
     }
 
     /// <summary>Of first reads that run side by side, one sets the revision. The others read again at that one.</summary>

@@ -78,19 +78,16 @@ internal sealed class BurstTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
-    public async Task An_index_that_was_never_built_is_checked_with_few_requests()
+    public async Task A_put_after_a_read_keeps_unknown_members_without_another_request()
     {
         TestServer server = SharedCluster.Follower;
         await using LoomClient client = server.Connect();
-        await client.Map<int, int>(name + "/late").PutAsync(0, 0);
-        LoomMap<int, int> map = client.Map<int, int>(name + "/late");
-        LoomIndex<string, int, int> positive = map.AddIndex<string>("positive", value => value > 0 ? "yes" : null!);
-        await Task.WhenAll(Enumerable.Range(1, 200).Select(key => map.PutAsync(key, key).AsTask()));
+        await client.PutAsync(name, """{"Item1":1,"Later":2}""");
 
         int before = server.Calls;
-        Assert.That((await positive.All().PageAsync(50)).Records, Has.Count.EqualTo(50));
-        Assert.That(server.Calls - before, Is.InRange(3, 10));
+        await client.CommitAsync(async t => t.Put(name, Tuple.Create((await t.GetAsync<Tuple<int>>(name))!.Item1 + 1)));
+        Assert.That(server.Calls - before, Is.EqualTo(2));
+        Assert.That(await client.GetAsync<string>(name), Is.EqualTo("""{"Item1":2,"Later":2}"""));
     }
 
     [Test]

@@ -264,13 +264,13 @@ internal static class ErrorTable
         new(
             LoomErrorCode.OutdatedMap,
             "outdated map",
-            "The map of this process lacks an index that the store has, or a record has a higher version. Nothing was applied.",
-            "Run the version of the application that has the index or the version. Remove an index that is no longer needed with LoomMap.DropIndexAsync."
+            "The store has what this process lacks: an index, the version of a record, or a member that an update cannot keep. Nothing was applied.",
+            "Run the version of the application that has the index, the version or the member. Remove an index that is no longer needed with LoomMap.DropIndexAsync."
         ),
         new(
             LoomErrorCode.IndexNotBuilt,
             "index not built",
-            "An index was added to a map that has records, and it does not agree with them yet.",
+            "An index was added to a map that has records, or a writer has lacked it. No rebuild has ended since.",
             "When all writers have the index, call LoomIndex.RebuildAsync and wait for the end."
         ),
         new(

@@ -215,7 +215,7 @@ public enum LoomErrorCode
     /// <summary>A stored key or value cannot be read as the type that the caller asks for.</summary>
     UnreadableRecord = 1092,
 
-    /// <summary>This process's map lacks a stored index, or the version of a record. Nothing was applied.</summary>
+    /// <summary>This process lacks a stored index, a record's version, or a member that it cannot keep. Nothing was applied.</summary>
     OutdatedMap = 1093,
 
     /// <summary>An index was added to a map that has records, and no rebuild has ended since.</summary>

@@ -23,10 +23,10 @@ internal sealed record IndexLayout<TValue>(
         [.. Select(value).Distinct().Select(text => Prefix + text + KeyFormat.Separator + (IsUnique ? "" : id))];
 
     /// <summary>
-    /// The entries of a stored record. The record may be older than the index, and make the selector throw. Then it has
-    /// no entry, and must not stop the write that mends it.
+    /// The entries of a stored record. The record may be older than the index, and make the selector throw. That must
+    /// not stop the write that mends it. Null: the selector has thrown.
     /// </summary>
-    public string[] EntriesOfStored(string id, TValue value)
+    public string[]? EntriesOfStored(string id, TValue value)
     {
         try
         {
@@ -34,7 +34,7 @@ internal sealed record IndexLayout<TValue>(
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            return [];
+            return null;
         }
     }
 }

@@ -28,10 +28,12 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
 
     private Operation[] Begin(SeenDefinition<TKey, TValue> seen)
     {
-        seen.RequireAllIndexes();
+        _ = seen.KeptIndexes();
         StoredIndex? stored = seen.Value.Find(index.Name);
         build = stored?.Build ?? seen.Revision + 1;
-        return stored is null || seen.Revision == 0 ? seen.Save(seen.Value.With(index.Stored(build))) : [];
+        return stored != index.Stored(build) || seen.Revision == 0
+            ? seen.Save(seen.Value.With(index.Stored(build)))
+            : [];
     }
 
     private Operation[] Finish(SeenDefinition<TKey, TValue> seen) =>
@@ -84,7 +86,7 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
 
         string id = KeyText.Of(entry.Value);
         SeenRecord<TKey, TValue> seen = await SeenRecord.ReadAsync(map, reader, id).ConfigureAwait(false);
-        return seen.Revision != 0 && index.EntriesOfStored(id, seen.Value!).Contains(KeyText.Of(entry.Key))
+        return seen.Revision != 0 && index.EntriesOfStored(id, seen.Value!)?.Contains(KeyText.Of(entry.Key)) == true
             ? []
             : [new DeleteOperation(KeyRange.Single(entry.Key))];
     }

@@ -41,8 +41,8 @@ internal sealed class JsonShape
             foreach (JsonPropertyInfo member in type.Properties)
             {
                 if (
-                    member is { Get: { } get, CustomConverter: null }
-                    && IsReadBack(member, type)
+                    member.Get is { } get
+                    && IsNested(member, type)
                     && Inner(member.PropertyType, $" in {type.Type.Name}.{NameOf(member)}") is { varies: true } shape
                 )
                 {
@@ -83,11 +83,15 @@ internal sealed class JsonShape
         }
     }
 
+    /// <summary>The member is written and read back by the metadata of its type, and not by a converter of its own.</summary>
+    public static bool IsNested(JsonPropertyInfo member, JsonTypeInfo owner) =>
+        member is { Get: not null, CustomConverter: null } && IsReadBack(member, owner);
+
+    public static string NameOf(JsonPropertyInfo member) =>
+        (member.AttributeProvider as MemberInfo)?.Name ?? member.Name;
+
     private static JsonTypeInfo InfoOf(Type inner, JsonTypeInfo outer) =>
         outer.Options.GetTypeInfo(Nullable.GetUnderlyingType(inner) ?? inner);
-
-    private static string NameOf(JsonPropertyInfo member) =>
-        (member.AttributeProvider as MemberInfo)?.Name ?? member.Name;
 
     private static bool IsReadBack(JsonPropertyInfo member, JsonTypeInfo owner) =>
         member.Set is not null

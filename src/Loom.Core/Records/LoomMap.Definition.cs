@@ -7,7 +7,7 @@ public sealed partial class LoomMap<TKey, TValue>
 {
     /// <summary>
     /// Adds an index. Add all of them before the first write of this object, and 16 at most. If the map has records
-    /// already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/> once.
+    /// already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/> once, before the first query.
     /// </summary>
     /// <param name="name">The name of the index in the store, without a slash. A changed index needs a new name.</param>
     /// <param name="select">The indexed value. It must depend on the record alone. Null leaves the record out.</param>
@@ -72,7 +72,8 @@ public sealed partial class LoomMap<TKey, TValue>
 
     /// <summary>
     /// Sets the version of the records that this object writes. Without this call it is 1. Call it before the first
-    /// read or write. A map cannot read, replace or delete a record of a higher version (OutdatedMap).
+    /// read or write. A map cannot read, replace or delete a record of a higher version (OutdatedMap). So
+    /// while servers of the old version run, call <see cref="KeepWriting"/> too.
     /// </summary>
     /// <param name="version">2 or more.</param>
     /// <param name="upgrade">
@@ -86,5 +87,26 @@ public sealed partial class LoomMap<TKey, TValue>
         ArgumentOutOfRangeException.ThrowIfLessThan(version, 2);
         ArgumentNullException.ThrowIfNull(upgrade);
         Layout.SetVersion(version, upgrade);
+    }
+
+    /// <summary>
+    /// Writes an older version than that of <see cref="SetVersion"/>, so that old servers can read what this object
+    /// writes. Remove this call when the last of them is gone. A record that has the new version already keeps it.
+    /// </summary>
+    /// <param name="version">The version of the old servers.</param>
+    /// <param name="serializer">The serializer of the old servers.</param>
+    /// <param name="downgrade">
+    /// Gives the old form of a value. The upgrade function must make the same value of it again. Otherwise the write
+    /// throws <see cref="NotSupportedException"/>, and nothing is applied.
+    /// </param>
+    /// <exception cref="InvalidOperationException">
+    /// This object has no higher version, has written already, or has had this call.
+    /// </exception>
+    public void KeepWriting<TOld>(int version, ILoomSerializer<TOld> serializer, Func<TValue, TOld> downgrade)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(version, 1);
+        ArgumentNullException.ThrowIfNull(serializer);
+        ArgumentNullException.ThrowIfNull(downgrade);
+        Layout.KeepWriting(version, serializer, downgrade);
     }
 }

@@ -4,6 +4,7 @@ namespace Loom.Store;
 public sealed partial class LoomMap<TKey, TValue>
 {
     /// <summary>Puts a record that stays until it is deleted; returns its revision.</summary>
+    /// <remarks>It replaces the whole record, also members that your type does not know. An update keeps those.</remarks>
     /// <exception cref="LoomException">
     /// UniqueViolation. OutdatedMap. RequestTooLarge: more than 1.5 MiB by default. Conflict or Overloaded: other
     /// writers of this key used up <see cref="LoomMapOptions.Timeout"/>. Nothing was applied in these cases.
@@ -33,6 +34,7 @@ public sealed partial class LoomMap<TKey, TValue>
     ) => writes.PutAsync(Layout.IdOf(key), value, timeToLive, cancellationToken);
 
     /// <summary>Puts a record, without a time to live, only if it has not changed since it was read.</summary>
+    /// <remarks>This is an update, so the record keeps the members that your type does not know.</remarks>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="expected">The revision of the record (<see cref="GetRecord"/>); 0: it must be missing.</param>
@@ -47,6 +49,7 @@ public sealed partial class LoomMap<TKey, TValue>
     ) => writes.TryPutAsync(Layout.IdOf(key), value, expected, cancellationToken);
 
     /// <summary>Changes a record atomically, and returns its new value. The record keeps its time to live.</summary>
+    /// <remarks>It also keeps the members that your type does not know, or the call fails with OutdatedMap.</remarks>
     /// <param name="key">The key.</param>
     /// <param name="update">
     /// Gets the value, or the default of the type if the key is missing. Returns the new value, or null to delete the

@@ -8,7 +8,8 @@ namespace Loom.Store;
 /// <summary>The serializers that come with Loom. A <see cref="LoomMap{TKey, TValue}"/> takes one of them.</summary>
 /// <remarks>
 /// They refuse to write a value that they would not read back whole. The <see cref="NotSupportedException"/> names the
-/// member or the derived type, and nothing is applied.
+/// member or the derived type, and nothing is applied. In an update, JSON keeps the stored members that the type does
+/// not know. MessagePack refuses such an update (OutdatedMap).
 /// </remarks>
 public static class LoomSerializer
 {
@@ -33,6 +34,7 @@ public static class LoomSerializer
 
     /// <summary>System.Text.Json without reflection, for trimmed and native programs.</summary>
     /// <param name="type">A property of your <c>JsonSerializerContext</c>.</param>
+    /// <exception cref="NotSupportedException">An <c>init</c> property has a default, which a context would ignore.</exception>
     public static ILoomSerializer<T> Json<T>(JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
@@ -44,5 +46,6 @@ public static class LoomSerializer
     /// For other options, implement <see cref="ILoomSerializer{T}"/>.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
-    public static ILoomSerializer<T> MessagePack<T>() => new MessagePackValues<T>(MessagePackFormats.Options);
+    public static ILoomSerializer<T> MessagePack<T>() =>
+        new MessagePackValues<T>(MessagePackFormats.Options, MessagePackFormats.Strict);
 }

@@ -27,6 +27,7 @@ public static partial class LoomStoreExtensions
         where TKey : notnull => new(store, name);
 
     /// <summary>Puts a value; returns its revision. The key stays until it is deleted.</summary>
+    /// <remarks>It replaces the whole value, also members that your type does not know. An update keeps those.</remarks>
     /// <exception cref="LoomException">RequestTooLarge: more than 1.5 MiB by default.</exception>
     public static ValueTask<Revision> PutAsync<T>(
         this ILoomKeys store,
@@ -63,6 +64,7 @@ public static partial class LoomStoreExtensions
     /// The function gets the value, or the default of the type if the key is missing. It returns the new value, or null
     /// to delete the key. It may run several times, so it must have no other effects. At most one of its results is
     /// written. Its exception ends the call with nothing applied. Callers of one process take turns.
+    /// The value keeps the members that your type does not know, or the call fails with OutdatedMap.
     /// </remarks>
     /// <exception cref="OutcomeUnknownException">The change is applied once or not at all. Read the key.</exception>
     /// <exception cref="LoomException">

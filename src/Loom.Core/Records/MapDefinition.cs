@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Loom.Store.Records;
 
 /// <summary>What the store knows about a map. Its JSON is a stored format (docs/embed/records.md).</summary>
-/// <param name="Version">The highest version that has written the map.</param>
+/// <param name="Version">The highest version that a writer of the map has had.</param>
 /// <param name="Indexes">The indexes that every writer must keep.</param>
 internal sealed record MapDefinition(int Version, StoredIndex[] Indexes)
 {
@@ -24,7 +24,13 @@ internal sealed record MapDefinition(int Version, StoredIndex[] Indexes)
 /// <param name="Name">The name of the index.</param>
 /// <param name="Type">All that decides the form of its entries, such as <c>unique string, integer</c>.</param>
 /// <param name="Build">0: every record has its entries. Otherwise it tells this first build from one after a drop.</param>
-internal sealed record StoredIndex(string Name, string Type, long Build);
+/// <param name="OptionalUntil">Until then, a writer that lacks the index takes it out of the definition. Null: it is refused.</param>
+internal sealed record StoredIndex(
+    string Name,
+    string Type,
+    long Build,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? OptionalUntil = null
+);
 
 [JsonSourceGenerationOptions(RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(MapDefinition))]

@@ -13,8 +13,7 @@ internal sealed class MapLayout<TKey, TValue>
     private readonly Lock gate = new();
     private readonly List<IndexLayout<TValue>> indexes = [];
     private readonly Func<string, TKey> readKey;
-    private readonly ILoomSerializer<TValue> serializer;
-    private Func<int, ReadOnlyMemory<byte>, TValue>? upgrade;
+    private RecordFormat<TValue> format;
     private volatile bool isWritten;
 
     public MapLayout(
@@ -38,7 +37,7 @@ internal sealed class MapLayout<TKey, TValue>
             );
         }
 
-        (Name, Keys, this.serializer, RecordPrefix) = (name, keys, serializer, name + "/r/");
+        (Name, Keys, format, RecordPrefix) = (name, keys, new(serializer), name + "/r/");
         (DefinitionKey, CheckedKey) = (KeyText.Bytes(name + "/.definition"), KeyText.Bytes(name + "/.checked"));
         Timeout = options.Timeout;
         this.readKey = readKey;
@@ -55,7 +54,7 @@ internal sealed class MapLayout<TKey, TValue>
     /// <summary>This key exists while the definition has an index or a version, so that no write may be blind.</summary>
     public byte[] CheckedKey { get; }
 
-    public int Version { get; private set; } = 1;
+    public int Version => format.Version;
 
     /// <summary>This process has no reason to read before it writes. From now on it cannot get one.</summary>
     public bool IsPlain => IndexesForWrite().Count == 0 && Version == 1;
@@ -117,7 +116,22 @@ internal sealed class MapLayout<TKey, TValue>
                 );
             }
 
-            (Version, this.upgrade) = (version, upgrade);
+            format = format with { Version = version, Upgrade = upgrade };
+        }
+    }
+
+    public void KeepWriting<TOld>(int version, ILoomSerializer<TOld> serializer, Func<TValue, TOld> downgrade)
+    {
+        lock (gate)
+        {
+            if (isWritten || version >= Version || format.Older is not null)
+            {
+                throw new InvalidOperationException(
+                    $"The map '{Name}' cannot keep writing version {version}. Call SetVersion with a higher version first. Then call KeepWriting once, before the first write."
+                );
+            }
+
+            format = format with { Older = new(version, value => serializer.Write(downgrade(value)), serializer.Keep) };
         }
     }
 
@@ -133,17 +147,14 @@ internal sealed class MapLayout<TKey, TValue>
     }
 
     /// <summary>Takes all that a write needs from a value, so that the caller may change the object afterwards.</summary>
-    public NewRecord Prepare(string id, TValue value) =>
-        new(
-            RecordVersion.Add(Version, serializer.Write(value)),
-            [.. IndexesForWrite().Select(index => index.EntriesOf(id, value))]
-        );
+    public NewRecord Prepare(string id, TValue value, long basis = 0) =>
+        new(format.Serializer.Write(value), [.. IndexesForWrite().Select(index => index.EntriesOf(id, value))], basis);
 
-    /// <summary>The write of the record alone. Null deletes it.</summary>
-    public Operation WriteOf(string id, NewRecord? next, long lease) =>
+    /// <summary>The write of the record alone. Null deletes it. A blind write has not read the old record.</summary>
+    public Operation WriteOf(string id, NewRecord? next, long lease, KeyValue? old = null) =>
         next is null
             ? new DeleteOperation(KeyRange.Single(KeyOf(id)))
-            : new PutOperation(KeyOf(id), next.Bytes) { Lease = lease };
+            : new PutOperation(KeyOf(id), format.Write(RecordPrefix + id, next, old)) { Lease = lease };
 
     public string IdOf(TKey key) => Keys.Write(key);
 
@@ -163,23 +174,5 @@ internal sealed class MapLayout<TKey, TValue>
         }
     }
 
-    public TValue ReadValue(string id, KeyValue record)
-    {
-        (int version, ReadOnlyMemory<byte> bytes) = RecordVersion.Split(record.Value);
-        return version == Version ? serializer.Read(RecordPrefix + id, bytes)
-            : version < Version ? Upgrade(RecordPrefix + id, version, bytes)
-            : throw TypedErrors.NewerRecord(RecordPrefix + id, version, Version);
-    }
-
-    private TValue Upgrade(string key, int version, ReadOnlyMemory<byte> bytes)
-    {
-        try
-        {
-            return upgrade!(version, bytes) ?? throw new FormatException("The upgrade function returned null.");
-        }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
-        {
-            throw TypedErrors.Unreadable(key, typeof(TValue), exception);
-        }
-    }
+    public TValue ReadValue(string id, KeyValue record) => format.Read(RecordPrefix + id, record.Value);
 }

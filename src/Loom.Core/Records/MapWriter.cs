@@ -29,7 +29,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
 
     public async ValueTask<Revision?> TryPutAsync(string id, TValue value, Revision expected, CancellationToken ct)
     {
-        NewRecord next = map.Prepare(id, value);
+        NewRecord next = map.Prepare(id, value, expected.Number);
         (long old, Revision at) = await ReplaceAsync(null, id, next, 0, expected, ct).ConfigureAwait(false);
         return old == expected.Number ? at : null;
     }

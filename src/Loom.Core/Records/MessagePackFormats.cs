@@ -15,13 +15,18 @@ namespace Loom.Store.Records;
 [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
 internal sealed class MessagePackFormats : IFormatterResolver
 {
-    // Any client of the cluster may have written the bytes.
-    public static MessagePackSerializerOptions Options =>
-        field ??= MessagePackSerializerOptions
-            .Standard.WithResolver(new MessagePackFormats())
-            .WithSecurity(MessagePackSecurity.UntrustedData);
+    public static MessagePackSerializerOptions Options { get; } = NewOptions();
+
+    /// <summary>A read with these throws at a member that its type does not know. The message is the member's key.</summary>
+    public static MessagePackSerializerOptions Strict { get; } = NewOptions();
 
     public IMessagePackFormatter<T>? GetFormatter<T>() => Known<T>.Formatter ??= Make<T>();
+
+    // Any client of the cluster may have written the bytes.
+    private static MessagePackSerializerOptions NewOptions() =>
+        MessagePackSerializerOptions
+            .Standard.WithResolver(new MessagePackFormats())
+            .WithSecurity(MessagePackSecurity.UntrustedData);
 
     private static IMessagePackFormatter<T>? Make<T>()
     {
@@ -30,8 +35,9 @@ internal sealed class MessagePackFormats : IFormatterResolver
         return standard is null ? null
             : typeof(T).IsEnum && !typeof(T).IsDefined(typeof(MessagePackFormatterAttribute), inherit: false)
                 ? new EnumNames<T>(standard)
-            : standard.GetType().Assembly.IsDynamic && !typeof(T).IsAbstract ? new Members<T>(standard)
-            : standard;
+            : !standard.GetType().Assembly.IsDynamic ? standard
+            : typeof(T).IsAbstract ? new Union<T>(standard)
+            : new Members<T>(standard);
     }
 
     private static class Known<T>
@@ -50,12 +56,26 @@ internal sealed class MessagePackFormats : IFormatterResolver
                 : numbers.Deserialize(ref reader, options);
     }
 
+    /// <summary>MessagePack reads a case that a later version has added as null, and an update would store that.</summary>
+    private sealed class Union<T>(IMessagePackFormatter<T> standard) : IMessagePackFormatter<T>
+    {
+        public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
+            standard.Serialize(ref writer, value, options);
+
+        public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
+            reader.TryReadNil()
+                ? default!
+                : standard.Deserialize(ref reader, options)
+                    ?? throw new FormatException($"The union {typeof(T).Name} lacks the stored type.");
+    }
+
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     private sealed class Members<T> : IMessagePackFormatter<T>
     {
         private readonly IMessagePackFormatter<T> standard;
         private readonly MemberInfo[] members;
         private readonly ParameterInfo[] parameters;
+        private readonly HashSet<object> keys;
 
         /// <summary>MessagePack gives a missing parameter the default of its type, and not its own. By name or number.</summary>
         private readonly (object Key, ParameterInfo Parameter)[] defaults;
@@ -70,6 +90,7 @@ internal sealed class MessagePackFormats : IFormatterResolver
                 .. typeof(T).GetProperties().Where(IsGetter),
                 .. typeof(T).GetFields().Where(one => !one.IsStatic),
             ];
+            keys = [.. members.Where(member => !IsIgnored(member)).Select(KeyOf)];
             parameters = ChooseConstructor()?.GetParameters() ?? [];
             defaults =
             [
@@ -103,6 +124,11 @@ internal sealed class MessagePackFormats : IFormatterResolver
 
         public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
         {
+            if (options == Strict && !reader.IsNil)
+            {
+                RequireKnown(reader.CreatePeekReader());
+            }
+
             if (defaults.Length == 0 || reader.IsNil || Complete(reader.CreatePeekReader(), options) is not { } whole)
             {
                 return standard.Deserialize(ref reader, options);
@@ -115,6 +141,9 @@ internal sealed class MessagePackFormats : IFormatterResolver
 
         private static bool IsGetter(PropertyInfo property) =>
             property.GetMethod is { IsPublic: true, IsStatic: false } && property.GetIndexParameters().Length == 0;
+
+        private static bool IsIgnored(MemberInfo member) =>
+            member.IsDefined(typeof(IgnoreMemberAttribute)) || member.IsDefined(typeof(IgnoreDataMemberAttribute));
 
         private static object KeyOf(MemberInfo member) =>
             member.GetCustomAttribute<KeyAttribute>() is { } key ? key.StringKey ?? (object)key.IntKey!
@@ -136,9 +165,23 @@ internal sealed class MessagePackFormats : IFormatterResolver
 
         private bool IsOnlyWritten(MemberInfo member) =>
             member is not (PropertyInfo { SetMethod.IsPublic: true } or FieldInfo { IsInitOnly: false })
-            && !member.IsDefined(typeof(IgnoreMemberAttribute))
-            && !member.IsDefined(typeof(IgnoreDataMemberAttribute))
+            && !IsIgnored(member)
             && !parameters.Any(parameter => MemberOf(parameter) == member);
+
+        private void RequireKnown(MessagePackReader stored)
+        {
+            bool isMap = stored.NextMessagePackType == MessagePackType.Map;
+            int count = isMap ? stored.ReadMapHeader() : stored.ReadArrayHeader();
+            for (int i = 0; i < count; i++, stored.Skip())
+            {
+                // The type itself writes nil for a number that it leaves out.
+                object key = isMap ? stored.ReadString()! : i;
+                if (!keys.Contains(key) && (isMap || !stored.IsNil || i == count - 1))
+                {
+                    throw new FormatException(key.ToString());
+                }
+            }
+        }
 
         /// <summary>The stored object with the defaults of the parameters that it lacks. Null: it lacks none.</summary>
         private ArrayBufferWriter<byte>? Complete(MessagePackReader stored, MessagePackSerializerOptions options)

@@ -29,7 +29,9 @@ internal static class Scan
                 yield return pair;
             }
 
+            // A transaction fetches no more keys at a time than it could protect.
             next = After(next, step);
+            next = reader.Transaction is null || next is null ? next : next with { Limit = query.Limit };
         }
     }
 

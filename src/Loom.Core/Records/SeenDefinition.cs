@@ -7,29 +7,33 @@ namespace Loom.Store.Records;
 /// <param name="Map">The map of this process.</param>
 /// <param name="Value">The stored definition. If there is none, the one that this process would store.</param>
 /// <param name="Revision">The revision of the stored definition; 0: there is none.</param>
-internal sealed record SeenDefinition<TKey, TValue>(MapLayout<TKey, TValue> Map, MapDefinition Value, long Revision)
+/// <param name="Time">The date of the store.</param>
+internal sealed record SeenDefinition<TKey, TValue>(
+    MapLayout<TKey, TValue> Map,
+    MapDefinition Value,
+    long Revision,
+    TimeProvider Time
+)
 {
     /// <summary>The writes of the definition that a write of a record must include. Usually there are none.</summary>
     /// <exception cref="LoomException">OutdatedMap: this process lacks a stored index.</exception>
     public Operation[] ForWrite()
     {
-        RequireAllIndexes();
-        return Map.Version > Value.Version || (Revision == 0 && !Map.IsPlain)
-            ? Save(Value with { Version = Map.Version })
+        StoredIndex[] kept = KeptIndexes();
+        return Map.Version > Value.Version || kept.Length < Value.Indexes.Length || (Revision == 0 && !Map.IsPlain)
+            ? Save(new MapDefinition(Math.Max(Map.Version, Value.Version), kept))
             : [];
     }
 
-    public void RequireAllIndexes()
-    {
-        foreach (StoredIndex stored in Value.Indexes)
+    /// <summary>The stored indexes that stay complete when this process writes.</summary>
+    /// <exception cref="LoomException">OutdatedMap: this process lacks one that is not optional.</exception>
+    public StoredIndex[] KeptIndexes() => Array.FindAll(Value.Indexes, stored =>
         {
             IndexLayout<TValue>? own = Map.IndexesForWrite().FirstOrDefault(index => index.Name == stored.Name);
-            if (own?.Type != stored.Type)
-            {
-                throw TypedErrors.OtherIndex(Map.Name, stored, own?.Type);
-            }
-        }
-    }
+            return own?.Type == stored.Type || (own is null && Time.GetUtcNow() < stored.OptionalUntil)
+                ? own is not null
+                : throw TypedErrors.OtherIndex(Map.Name, stored, own?.Type);
+        });
 
     /// <summary>Stores a definition. The marker has a key of its own, so that one condition protects a blind write.</summary>
     public Operation[] Save(MapDefinition next) =>
@@ -44,6 +48,12 @@ internal sealed record SeenDefinition<TKey, TValue>(MapLayout<TKey, TValue> Map,
 internal static class SeenDefinition
 {
     /// <summary>
+    /// The first writer of a map may be the first new server of a deployment. So long, older servers may still write.
+    /// Later, a writer without an index is a mistake, and must not take that index from all others.
+    /// </summary>
+    private static readonly TimeSpan LongestDeployment = TimeSpan.FromDays(7);
+
+    /// <summary>
     /// All indexes of a map without records are complete. In any other map without a definition, an index waits for its
     /// rebuild, so that writers without it can go on until then.
     /// </summary>
@@ -56,20 +66,18 @@ internal static class SeenDefinition
         KeyValue? stored
     )
     {
+        TimeProvider time = reader.Store.Time;
         if (stored is not null)
         {
-            return new(map, MapDefinition.Of(stored), stored.ModRevision.Number);
+            return new(map, MapDefinition.Of(stored), stored.ModRevision.Number, time);
         }
 
         IReadOnlyList<IndexLayout<TValue>> indexes = map.IndexesForWrite();
         bool isNew = indexes.Count > 0 && !await reader.HasAnyAsync(map.RecordPrefix).ConfigureAwait(false);
-        return new(
-            map,
-            MapDefinition.Empty with
-            {
-                Indexes = isNew ? [.. indexes.Select(index => index.Stored(0))] : [],
-            },
-            0
-        );
+        DateTimeOffset until = time.GetUtcNow() + LongestDeployment;
+        StoredIndex[] complete = isNew
+            ? [.. indexes.Select(index => index.Stored(0) with { OptionalUntil = until })]
+            : [];
+        return new(map, MapDefinition.Empty with { Indexes = complete }, 0, time);
     }
 }

@@ -8,6 +8,8 @@ internal sealed class SeenRecord<TKey, TValue>
     /// <summary>A write may delete so many entries and put as many, beside the reads of a transaction.</summary>
     private const int MaxEntries = 40;
 
+    private const int SearchStep = 4096;
+
     private readonly MapLayout<TKey, TValue> map;
     private readonly Reader reader;
     private readonly string id;
@@ -16,7 +18,9 @@ internal sealed class SeenRecord<TKey, TValue>
     private readonly KeyValue? definition;
     private readonly TValue? value;
     private readonly ExceptionDispatchInfo? unreadable;
-    private readonly string[][] entries;
+
+    /// <summary>For each index. Null: this process cannot tell them from the value.</summary>
+    private readonly string[]?[] entries;
 
     public SeenRecord(
         MapLayout<TKey, TValue> map,
@@ -38,21 +42,26 @@ internal sealed class SeenRecord<TKey, TValue>
         }
         catch (LoomException exception) when (exception.Code == LoomErrorCode.UnreadableRecord || exception == loss)
         {
-            // A put or delete must be able to replace it. Its entries are not known, and stay until a rebuild.
+            // A put or delete must be able to replace it. Its entries are then searched in the indexes.
             // A record of a higher version has another code, and stops every write.
             unreadable = ExceptionDispatchInfo.Capture(exception);
         }
 
         // Now, because the caller's function may change the value in place.
-        entries = [.. indexes.Select(index => IsReadable ? index.EntriesOfStored(id, value!) : [])];
+        entries =
+        [
+            .. indexes.Select(index =>
+                pair is null ? []
+                : unreadable is null ? index.EntriesOfStored(id, value!)
+                : null
+            ),
+        ];
     }
 
     /// <summary>The revision of the record; 0: it is missing.</summary>
     public long Revision => pair?.ModRevision.Number ?? 0;
 
     public long Lease => pair?.Lease ?? 0;
-
-    public bool IsReadable => pair is not null && unreadable is null;
 
     /// <summary>The value; the default of the type if the record is missing.</summary>
     public TValue? Value
@@ -64,26 +73,25 @@ internal sealed class SeenRecord<TKey, TValue>
         }
     }
 
-    public ValueTask<SeenDefinition<TKey, TValue>> DefinitionAsync() => SeenDefinition.OfAsync(map, reader, definition);
-
     /// <summary>Gives the record this value and lease, with all changes of its indexes. Null deletes the record.</summary>
     /// <exception cref="LoomException">UniqueViolation or OutdatedMap, by what the transaction has read.</exception>
     public async ValueTask<Operation> ReplaceAsync(NewRecord? next, long lease)
     {
         string[][] wanted = next?.Entries ?? [.. indexes.Select(_ => Array.Empty<string>())];
         RequireFew(wanted);
-        List<Operation> writes = [.. (await DefinitionAsync().ConfigureAwait(false)).ForWrite()];
+        SeenDefinition<TKey, TValue> seen = await SeenDefinition.OfAsync(map, reader, definition).ConfigureAwait(false);
+        List<Operation> writes = [.. seen.ForWrite()];
         List<IndexEntry> changes = [];
         for (int i = 0; i < indexes.Count; i++)
         {
-            changes.AddRange(
-                entries[i].Except(wanted[i]).Select(old => new IndexEntry(indexes[i], old, IsWanted: false))
-            );
+            string[] had = entries[i]
+                ?? await SearchAsync(indexes[i], seen.Value.Find(indexes[i].Name)).ConfigureAwait(false);
+            changes.AddRange(had.Except(wanted[i]).Select(old => new IndexEntry(indexes[i], old, IsWanted: false)));
             changes.AddRange(wanted[i].Select(entry => new IndexEntry(indexes[i], entry, IsWanted: true)));
         }
 
         await AddWritesAsync(changes, lease, writes).ConfigureAwait(false);
-        writes.Add(map.WriteOf(id, next, lease));
+        writes.Add(map.WriteOf(id, next, lease, pair));
         return writes is [{ } only] ? only : new NestedOperation(new Transaction([], writes, []));
     }
 
@@ -99,9 +107,54 @@ internal sealed class SeenRecord<TKey, TValue>
         return writes;
     }
 
-    private void RequireFew(string[][] all)
+    /// <summary>
+    /// Finds the entries of the record in the whole index. They change only with the record, so the search needs no
+    /// conditions, and other writers do not disturb it. Only a rebuild that is under way adds some by itself.
+    /// </summary>
+    private async ValueTask<string[]> SearchAsync(IndexLayout<TValue> index, StoredIndex? stored)
     {
-        if (all.Sum(some => some.Length) is > MaxEntries and var count)
+        // Many records that are older than an index may make its selector throw. The rebuild cleans up after those.
+        if (stored is null && unreadable is null)
+        {
+            return [];
+        }
+
+        TransactionReads run = reader.Transaction!;
+        Reader search = reader with { At = (reader.At ?? run.Begin(reader.Store)) with { IsImplied = true } };
+        RangeQuery all = new(KeyText.Prefix(index.Prefix)) { Limit = SearchStep };
+        if (stored is { Build: not 0 })
+        {
+            run.Protect(all.Range, []);
+        }
+
+        List<string> found = [];
+        byte[] owner = KeyText.Bytes(id);
+        await foreach (KeyValue entry in Scan.PairsAsync(search, all, default).ConfigureAwait(false))
+        {
+            if (entry.Value.Span.SequenceEqual(owner))
+            {
+                found.Add(KeyText.Of(entry.Key));
+            }
+        }
+
+        return [.. found];
+    }
+
+    /// <summary>Until an index is built, a writer that lacks it may free a unique value and leave its entry behind.</summary>
+    private async ValueTask<bool> IsStaleAsync(IndexEntry entry, string owner)
+    {
+        if (definition is not null && MapDefinition.Of(definition).Find(entry.Index.Name) is { Build: 0 })
+        {
+            return false;
+        }
+
+        SeenRecord<TKey, TValue> other = await SeenRecord.ReadAsync(map, reader, owner).ConfigureAwait(false);
+        return other.entries.All(some => some?.Contains(entry.Key) == false);
+    }
+
+    private void RequireFew(string[]?[] all)
+    {
+        if (all.Sum(some => some?.Length ?? 0) is > MaxEntries and var count)
         {
             throw TypedErrors.TooManyEntries(map.RecordPrefix + id, count, MaxEntries);
         }
@@ -126,12 +179,12 @@ internal sealed class SeenRecord<TKey, TValue>
         {
             KeyValue? present = entry.IsRead ? stored[read++] : null;
             string owner = entry.Index.IsUnique && present is not null ? KeyText.Of(present.Value) : id;
-            if (entry.IsWanted && owner != id)
+            if (entry.IsWanted && owner != id && !await IsStaleAsync(entry, owner).ConfigureAwait(false))
             {
                 throw TypedErrors.Taken(entry.Index.Name, map.RecordPrefix + id, map.RecordPrefix + owner);
             }
 
-            if (entry.IsWanted && present?.Lease != lease)
+            if (entry.IsWanted && (owner != id || present?.Lease != lease))
             {
                 writes.Add(new PutOperation(KeyText.Bytes(entry.Key), KeyText.Bytes(id)) { Lease = lease });
             }

@@ -97,10 +97,10 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
             return null;
         }
 
-        // A write over an unreadable record leaves its entries behind. They must not give wrong records.
+        // A write that has passed by the map leaves entries behind. They must not give wrong records.
         string id = Map.IdOf(record);
         TValue value = Map.ReadValue(id, record);
-        return Index is null || Index.EntriesOfStored(id, value).Contains(KeyText.Of(pair.Key))
+        return Index is null || Index.EntriesOfStored(id, value)?.Contains(KeyText.Of(pair.Key)) == true
             ? new LoomRecord<TKey, TValue>(Map.ReadKey(id), value, record.ModRevision)
             : null;
     }

@@ -28,10 +28,35 @@ internal static class Serializers
             throw TypedErrors.Unreadable(key, typeof(T), exception);
         }
     }
+
+    /// <inheritdoc cref="IKeepsUnknown.Keep"/>
+    public static byte[] Keep<T>(
+        this ILoomSerializer<T> serializer,
+        string key,
+        ReadOnlyMemory<byte> stored,
+        byte[] next
+    ) => serializer is IKeepsUnknown own ? own.Keep(key, stored, next) : next;
 }
 
-internal sealed class JsonValues<T>(JsonTypeInfo<T> type) : ILoomSerializer<T>
+/// <summary>A serializer that can tell which members of a stored value its type does not know.</summary>
+internal interface IKeepsUnknown
 {
+    /// <summary>The bytes that an update stores: those of the new value, with the unknown members of the stored one.</summary>
+    /// <exception cref="LoomException">OutdatedMap: a member cannot be kept.</exception>
+    byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next);
+}
+
+internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown
+{
+    private readonly JsonTypeInfo<T> type;
+
+    public JsonValues(JsonTypeInfo<T> type)
+    {
+        // Not at the first write: a process that only reads would get wrong values too.
+        LostDefaults.Require(type, []);
+        this.type = type;
+    }
+
     public byte[] Serialize(T value)
     {
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(value, type);
@@ -41,9 +66,14 @@ internal sealed class JsonValues<T>(JsonTypeInfo<T> type) : ILoomSerializer<T>
 
     public T Deserialize(ReadOnlyMemory<byte> bytes) =>
         JsonSerializer.Deserialize(bytes.Span, type) ?? throw new JsonException("The value is null.");
+
+    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next) =>
+        KnownMembers.Of(type) is { } known ? JsonMerge.Keep(known, key, stored, next) : next;
 }
 
-internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options) : ILoomSerializer<T>
+internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options, MessagePackSerializerOptions strict)
+    : ILoomSerializer<T>,
+        IKeepsUnknown
 {
     public byte[] Serialize(T value)
     {
@@ -59,4 +89,20 @@ internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options)
 
     public T Deserialize(ReadOnlyMemory<byte> bytes) =>
         MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");
+
+    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next)
+    {
+        try
+        {
+            _ = MessagePackSerializer.Deserialize<T>(stored, strict);
+            return next;
+        }
+        catch (MessagePackSerializationException wrapped)
+        {
+            // MessagePack has rare names of its own, as for a hidden member. A type that writes the same bytes lacks none.
+            return Serialize(this.Read(key, stored)).AsSpan().SequenceEqual(stored.Span)
+                ? next
+                : throw TypedErrors.CannotKeep(key, wrapped.GetBaseException().Message, "MessagePack");
+        }
+    }
 }

@@ -50,8 +50,24 @@ public sealed partial class TransactionBuilder
     }
 
     /// <summary>Puts a value, with a lease or without (0). Text and bytes stay as they are, and all else is JSON.</summary>
-    public TransactionBuilder Put<T>(string key, T value, long lease = 0) =>
-        Put(KeyText.Bytes(key), StoreJson.OfPlainKey<T>(Reads.Store).Write(value), lease);
+    /// <remarks>
+    /// After a read of the key, or a condition on its revision or value, this is an update. It then keeps the members that
+    /// your type does not know, or the commit fails with OutdatedMap. Any other put replaces the whole value.
+    /// </remarks>
+    public TransactionBuilder Put<T>(string key, T value, long lease = 0)
+    {
+        ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
+        (byte[] name, byte[] next) = (KeyText.Bytes(key), serializer.Write(value));
+        long basis = serializer is IKeepsUnknown ? BasisOf(name) : 0;
+        return basis == 0
+            ? Put(name, next, lease)
+            : Plan(async reader =>
+            {
+                KeyValue? old = await reader.GetAsync(name).ConfigureAwait(false);
+                byte[] whole = Updates.Continues(basis, old) ? serializer.Keep(key, old.Value, next) : next;
+                return new PutOperation(name, whole) { Lease = lease };
+            });
+    }
 
     /// <summary>Deletes a key.</summary>
     public TransactionBuilder Delete(string key) => Delete(KeyRange.Single(key));
@@ -84,7 +100,8 @@ public sealed partial class TransactionBuilder
     /// <summary>Puts a record of a map with its index entries, with a lease or without (0).</summary>
     /// <remarks>
     /// The transaction reads the old record by itself. If that gives UniqueViolation or OutdatedMap, the function's next
-    /// read and the commit fail with it.
+    /// read and the commit fail with it. After your own read of the record, this is an update, and keeps the members that
+    /// your type does not know. Any other put replaces the whole record.
     /// </remarks>
     public TransactionBuilder Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
@@ -95,7 +112,8 @@ public sealed partial class TransactionBuilder
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
-        return Write(map.Layout, map.Layout.IdOf(key), map.Layout.Prepare(map.Layout.IdOf(key), value), lease);
+        string id = map.Layout.IdOf(key);
+        return Write(map.Layout, id, map.Layout.Prepare(id, value, BasisOf(map.Layout.KeyOf(id))), lease);
     }
 
     /// <summary>Deletes a record of a map with its index entries. Errors come as for a put.</summary>
@@ -142,22 +160,55 @@ public sealed partial class TransactionBuilder
         return Reads.PlanAsync(at => Updates.OfRecordAsync(Reader with { At = at }, map, id, update));
     }
 
-    private TransactionBuilder Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, long lease)
+    private TransactionBuilder Write<TKey, TValue>(
+        MapLayout<TKey, TValue> map,
+        string id,
+        NewRecord? next,
+        long lease
+    ) =>
+        Plan(async reader =>
+        {
+            if (map.IsPlain && await reader.GetAsync(map.CheckedKey).ConfigureAwait(false) is null)
+            {
+                KeyValue? old = next is { Basis: not 0 }
+                    ? await reader.GetAsync(map.KeyOf(id)).ConfigureAwait(false)
+                    : null;
+                return map.WriteOf(id, next, lease, old);
+            }
+
+            SeenRecord<TKey, TValue> seen = await SeenRecord.ReadAsync(map, reader, id).ConfigureAwait(false);
+            return await seen.ReplaceAsync(next, lease).ConfigureAwait(false);
+        });
+
+    private TransactionBuilder Plan(Func<Reader, ValueTask<Operation>> write)
     {
         // The run keeps its error, and waits for its end.
         _ = Reads
-            .PlanAsync<bool>(async at =>
-            {
-                Reader reader = Reader with { At = at };
-                if (map.IsPlain && await reader.GetAsync(map.CheckedKey).ConfigureAwait(false) is null)
-                {
-                    return (map.WriteOf(id, next, lease), true);
-                }
-
-                SeenRecord<TKey, TValue> seen = await SeenRecord.ReadAsync(map, reader, id).ConfigureAwait(false);
-                return (await seen.ReplaceAsync(next, lease).ConfigureAwait(false), true);
-            })
+            .PlanAsync<bool>(async at => (await write(Reader with { At = at }).ConfigureAwait(false), true))
             .AsTask();
         return this;
+    }
+
+    /// <summary>The revision of a key that the function has seen, by a condition or by a read. 0: a put is blind.</summary>
+    private long BasisOf(byte[] key)
+    {
+        KeyRange range = KeyRange.Single(key);
+        lock (Reads.Gate)
+        {
+            Compare? unchanged = compares.Find(one =>
+                !otherwise
+                && one.Range == range
+                && one
+                    is { Result: CompareResult.Equal, Target: CompareTarget.Value }
+                        or {
+                            Result: CompareResult.Equal,
+                            Target: CompareTarget.Mod or CompareTarget.Version,
+                            Number: > 0
+                        }
+            );
+            return unchanged is null ? Math.Max(0, Reads.Set.RevisionOf(range))
+                : unchanged.Target == CompareTarget.Mod ? unchanged.Number
+                : Updates.AnyRevision;
+        }
     }
 }

@@ -22,13 +22,25 @@ internal static class TypedErrors
     public static LoomException NewerRecord(string key, int version, int own) =>
         new(
             LoomErrorCode.OutdatedMap,
-            $"The record {KeyText.Show(key)} has version {version}, and the map of this process has version {own}. Nothing was applied. Use a process whose map has version {version} or higher (SetVersion)."
+            $"The record {KeyText.Show(key)} has version {version}, and the map of this process has version {own}. Nothing was applied. Use a process whose map has version {version} or higher (SetVersion). Deploy a new version in two stages (docs/embed/changing-types.md)."
+        );
+
+    public static LoomException Unmatched(string key, string member, Type type) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            $"The record {KeyText.Show(key)} has the member '{member}', which {type.Name} of this process lacks. This write moves or replaces that object, or changes it in a list, so the member's place is not certain. Nothing was applied. Make this change in a process that knows the member (docs/embed/changing-types.md)."
+        );
+
+    public static LoomException CannotKeep(string key, string member, string format) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            $"The record {KeyText.Show(key)} has the member '{member}', which the type of this process lacks. {format} cannot keep it. Nothing was applied. Make this change in a process that knows the member (docs/embed/changing-types.md)."
         );
 
     public static LoomException NotBuilt(string map, string index) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The index '{index}' of the map '{map}' does not agree with the records yet. When all writers have the index, call its RebuildAsync and wait for the end."
+            $"The index '{index}' of the map '{map}' is not built, so it may lack records. Nothing was read. When all writers have the index, call its RebuildAsync and wait for the end."
         );
 
     public static LoomException Dropped(string map, string index) =>

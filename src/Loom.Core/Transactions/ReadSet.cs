@@ -16,10 +16,15 @@ internal sealed class ReadSet
     private const int ConditionsInLeaf = 8;
     private const int Branches = 4;
 
+    /// <summary>Further values are read again when they are needed.</summary>
+    private const int MaxKeptBytes = 8 << 20;
+
     private readonly List<Compare> conditions = new(1);
 
     // Made at the second read: most transactions have one.
     private Dictionary<KeyRange, long>? known;
+    private Dictionary<KeyRange, KeyValue>? kept;
+    private long keptBytes;
 
     public int Count => conditions.Count;
 
@@ -29,11 +34,26 @@ internal sealed class ReadSet
     public void AddKey(ReadOnlyMemory<byte> key, long modRevision) =>
         Add(KeyRange.Single(key.ToArray()), CompareResult.Equal, modRevision);
 
-    /// <summary>The run has read this one key already, and it was absent.</summary>
-    public bool IsAbsent(KeyRange key) =>
-        key.IsSingle
-        && (known?.GetValueOrDefault(key, -1) ?? (conditions is [{ } only] && only.Range == key ? only.Number : -1))
-            == 0;
+    /// <summary>The mod revision with which the run has read this one key. 0: it was absent. -1: it was not read.</summary>
+    public long RevisionOf(KeyRange key) =>
+        !key.IsSingle
+            ? -1
+            : known?.GetValueOrDefault(key, -1) ?? (conditions is [{ } only] && only.Range == key ? only.Number : -1);
+
+    /// <summary>The pairs of this one key, if the run knows them. Null: it must ask the store.</summary>
+    public KeyValue[]? Recall(KeyRange key) =>
+        RevisionOf(key) == 0 ? []
+        : kept?.GetValueOrDefault(key) is { } pair ? [pair]
+        : null;
+
+    /// <summary>A put after a read needs the old value again. Through a client that would be one more request.</summary>
+    public void Remember(IReadOnlyList<KeyValue> pairs)
+    {
+        for (int i = 0; i < pairs.Count && (keptBytes += pairs[i].Value.Length) <= MaxKeptBytes; i++)
+        {
+            (kept ??= [])[KeyRange.Single(pairs[i].Key)] = pairs[i];
+        }
+    }
 
     /// <summary>These were all pairs of the range at the revision.</summary>
     public void AddRange(KeyRange range, IReadOnlyList<KeyValue> pairs, long revision)

@@ -1,6 +1,8 @@
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Records.Shop;
+using LaterStage = Loom.Store.Tests.Records.SerializerTests.LaterStage;
+using Stage = Loom.Store.Tests.Records.SerializerTests.Stage;
 
 namespace Loom.Store.Tests.Records;
 
@@ -187,7 +189,54 @@ internal sealed class LoomIndexTests
         await store.PutAsync("users/r/00000000000000000001", "no user");
         Assert.That(async () => await users.Map.UpdateAsync(1, old => old), Refused(LoomErrorCode.UnreadableRecord));
         await users.Map.PutAsync(1, new User("a", 1));
-        Assert.That(await users.ByAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }), "a stale entry gives no record");
+        Assert.That(await users.ByAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Assert.That(await users.ByAge.All().CountAsync(), Is.EqualTo(1));
+    }
+
+    /// <summary>The old server lacks a member of an enum. As a name it cannot read it, and as a number its selector throws.</summary>
+    [Test]
+    public async Task A_server_that_cannot_tell_the_entries_of_a_record_leaves_none_behind(
+        [Values("put", "delete", "commit")] string way,
+        [Values] bool byName
+    )
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out _, new() { JsonOptions = byName ? null : new() });
+        LoomMap<int, LaterStage> newer = new(store, "m");
+        LoomMap<int, Stage> older = new(store, "m");
+        string[] names = ["new", "checked", "paid"];
+        foreach (bool unique in new[] { true, false })
+        {
+            newer.AddIndex($"{unique}", stage => names[(int)stage], unique);
+            older.AddIndex($"{unique}", stage => names[..2][(int)stage], unique);
+        }
+
+        await newer.PutAsync(1, byName ? LaterStage.Checked : LaterStage.Paid);
+        await (
+            way switch
+            {
+                "put" => (Task)older.PutAsync(1, Stage.New).AsTask(),
+                "delete" => older.DeleteAsync(1).AsTask(),
+                _ => store.CommitAsync(t => t.Delete(older, 1).Put("n", store.Get<int>("n"))).AsTask(),
+            }
+        );
+        Assert.That(store.RawKeys("m/i/"), Has.Length.EqualTo(way == "put" ? 2 : 0).And.All.Contains("/new"));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task The_entries_of_an_unreadable_record_are_found_among_more_than_a_transaction_may_read()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, int> map = new(store, "m");
+        LoomIndex<int, int, int> index = map.AddListIndex("n", n => Enumerable.Range(40 * n, 40));
+        for (int key = 0; key <= 400; key++)
+        {
+            await map.PutAsync(key, key);
+        }
+
+        await store.PutAsync("m/r/00000000000000000400", "no number");
+        await map.DeleteAsync(400);
+        Assert.That(await index.All().CountAsync(), Is.EqualTo(16_000));
     }
 
     private static async Task WriteAtRandomAsync(ILoomReplica store, int seed)

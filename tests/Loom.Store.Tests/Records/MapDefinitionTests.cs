@@ -1,3 +1,4 @@
+using Loom.Store.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Records.Shop;
@@ -54,7 +55,7 @@ internal sealed class MapDefinitionTests
         await store.CommitAsync(t => t.PutIfUnchanged(map, 1, Ann, default).PutIfUnchanged(map, 2, Ann, default));
         Assert.That(
             Definition(store),
-            Is.EqualTo("""{"Version":1,"Indexes":[{"Name":"age","Type":"integer","Build":0}]}""")
+            Does.StartWith("""{"Version":1,"Indexes":[{"Name":"age","Type":"integer","Build":0,"OptionalUntil":"2""")
         );
 
         LoomMap<int, User> unique = Plain(store);
@@ -68,6 +69,65 @@ internal sealed class MapDefinitionTests
         Assert.That(Plain(store).Get(2), Is.EqualTo(Ann), "a reader needs no index");
     }
 
+    [TestCaseSource(nameof(Ways))]
+    public async Task An_old_server_goes_on_when_a_new_one_has_written_first_to_an_empty_map(string way)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(store);
+        await map.PutAsync(1, new User("bob", 1));
+        Assert.That(await byAge.All().CountAsync(), Is.EqualTo(1));
+
+        await Writes[way](store, Plain(store));
+        await map.PutAsync(2, Ann);
+        Assert.That(async () => await byAge.All().CountAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        await byAge.RebuildAsync();
+        Assert.That(await byAge.All().KeysAsync(), Is.EqualTo(await map.All().KeysAsync()));
+        Assert.That(await byAge.EqualTo(1).CountAsync(), Is.Zero);
+    }
+
+    [Test]
+    public async Task An_old_server_takes_out_only_the_index_that_it_lacks()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(store);
+        map.AddIndex("email", user => user.Email);
+        await map.PutAsync(1, Ann);
+        await Indexed(store).Map.PutAsync(2, Ann);
+        Assert.That(await byAge.All().CountAsync(), Is.EqualTo(2));
+        Assert.That(Definition(store), Does.Not.Contain("email"));
+    }
+
+    [Test]
+    public async Task The_first_indexes_of_a_map_are_required_after_a_rebuild_or_a_week([Values] bool rebuilds)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(store);
+        await map.PutAsync(1, Ann);
+        MapDefinition stored = store.Get<MapDefinition>("m/.definition")!;
+        StoredIndex older = stored.Indexes[0] with
+        {
+            OptionalUntil = stored.Indexes[0].OptionalUntil - TimeSpan.FromDays(7.1),
+        };
+        await (
+            rebuilds
+                ? (Task)byAge.RebuildAsync().AsTask()
+                : store.PutAsync("m/.definition", stored.With(older)).AsTask()
+        );
+        Assert.That(async () => await Plain(store).PutAsync(2, Ann), Refused(LoomErrorCode.OutdatedMap));
+    }
+
+    [Test]
+    public async Task A_unique_value_that_an_old_server_has_freed_is_free_before_the_rebuild([Values] bool deletes)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, User> map = Plain(store);
+        map.AddIndex("email", user => user.Email, unique: true);
+        await map.PutAsync(1, Ann);
+        await Plain(store).UpdateAsync(1, _ => deletes ? null : new User("bob", 1));
+        await map.PutAsync(2, Ann);
+        Assert.That(async () => await map.PutAsync(3, Ann), Refused(LoomErrorCode.UniqueViolation));
+    }
+
     [Test]
     public async Task A_map_that_gets_a_record_during_the_first_write_is_not_taken_for_new([Values] bool commits)
     {
@@ -79,15 +139,19 @@ internal sealed class MapDefinitionTests
     }
 
     [Test]
-    public async Task Both_versions_write_until_the_rebuild_and_no_query_is_wrong_meanwhile()
+    public async Task Both_versions_write_until_the_rebuild_and_no_query_reads_the_whole_map_meanwhile()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomMap<int, User> old = Plain(store);
         LoomMap<int, User> map = Plain(store);
         LoomIndex<string, int, User> byEmail = map.AddIndex("email", user => user.Email);
+        Assert.That(await byEmail.All().CountAsync(), Is.Zero, "an empty map needs no rebuild");
         await old.PutAsync(1, new User(null, 1));
         await map.PutAsync(2, Ann);
-        Assert.That(await byEmail.All().KeysAsync(), Is.EqualTo(new[] { 2 }));
+        Assert.That(
+            async () => await byEmail.All().KeysAsync(),
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("RebuildAsync")
+        );
 
         await old.DeleteAsync(2);
         Assert.That(async () => await byEmail.All().CountAsync(), Refused(LoomErrorCode.IndexNotBuilt), "stale");

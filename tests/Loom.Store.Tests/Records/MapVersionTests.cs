@@ -83,6 +83,32 @@ internal sealed class MapVersionTests
         Assert.That(() => first.SetVersion(2, (_, _) => []), Throws.InvalidOperationException);
     }
 
+    [Test]
+    public async Task A_map_that_keeps_writing_the_old_version_loses_nothing_of_either()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, User> between = Second(store);
+        between.KeepWriting(1, LoomSerializer.Json<User>(), user => user with { Age = user.Age / 12 });
+        await store.PutAsync("m/r/00000000000000000001", """{"Email":null,"Age":1,"Unknown":7}""");
+        await between.UpdateAsync(1, old => old! with { Age = old.Age + 12 });
+        await between.PutAsync(2, new User(null, 36));
+        Assert.That(await Plain(store).All().SumAsync(user => user.Age), Is.EqualTo(2 + 3));
+        Assert.That(store.Get<string>("m/r/00000000000000000001"), Does.Contain("\"Unknown\":7"));
+        Assert.That(
+            async () => await between.PutAsync(2, new User(null, 37)),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("KeepWriting")
+        );
+
+        await Second(store).UpdateAsync(1, old => old! with { Age = 25 });
+        await between.UpdateAsync(1, old => old! with { Age = old.Age + 1 });
+        Assert.That(Second(store).Get(1)!.Age, Is.EqualTo(26), "a record never goes back");
+        Assert.That(store.Get("m/r/00000000000000000001")!.Value.Span.IndexOf("Unknown"u8), Is.Negative);
+        Assert.That(
+            () => Plain(store).KeepWriting(1, LoomSerializer.Json<User>(), user => user),
+            Throws.InvalidOperationException
+        );
+    }
+
     private static LoomMap<int, User> Second(ILoomStore store)
     {
         LoomMap<int, User> map = Plain(store);

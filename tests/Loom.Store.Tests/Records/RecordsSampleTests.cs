@@ -4,7 +4,7 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Records;
 
-/// <summary>The samples of docs/embed/records.md, compiled and run. The page must hold the very lines between the marks.</summary>
+/// <summary>The samples of the pages on records, compiled and run. Each page must hold the very lines between the marks.</summary>
 internal sealed partial class RecordsSampleTests
 {
     [Test]
@@ -88,7 +88,9 @@ internal sealed partial class RecordsSampleTests
 
         // sample: version
         LoomMap<string, Item> pantry = new(store, "pantry");
-        pantry.SetVersion(2, (version, bytes) => FromDozens(LoomSerializer.Json<Item>().Deserialize(bytes)));
+        ILoomSerializer<Item> first = LoomSerializer.Json<Item>();
+        pantry.SetVersion(2, (version, bytes) => FromDozens(first.Deserialize(bytes)));
+        pantry.KeepWriting(1, first, item => item with { Count = item.Count / 12 }); // only in stage 1
 
         static Item FromDozens(Item old) => old with { Count = 12 * old.Count }; // version 1 counted dozens
         // end
@@ -100,10 +102,11 @@ internal sealed partial class RecordsSampleTests
         Assert.That((count, sum, largest), Is.EqualTo((2, 15.50m, 12.50m)));
     }
 
-    [Test]
-    public void The_page_holds_these_very_lines()
+    [TestCase("docs/embed/records.md")]
+    [TestCase("docs/embed/changing-types.md")]
+    public void The_page_holds_these_very_lines(string path)
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs/embed/records.md"));
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, path));
         string here = File.ReadAllText(
             Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Records/RecordsSampleTests.cs")
         );

@@ -1,0 +1,182 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Carries the members that a type does not know from a stored value into the value that replaces it. An object is
+/// found again by its property or its key. An element of a list has neither, so it is found by its known members.
+/// </summary>
+internal sealed class JsonMerge(JsonDocumentOptions parsing)
+{
+    private readonly List<Change> changes = [];
+
+    /// <exception cref="LoomException">OutdatedMap: it is not certain to which object a member belongs now.</exception>
+    public static byte[] Keep(KnownMembers type, string key, ReadOnlyMemory<byte> stored, byte[] next)
+    {
+        JsonSerializerOptions options = type.Type.Options;
+        JsonDocumentOptions parsing = new()
+        {
+            MaxDepth = options.MaxDepth,
+            AllowTrailingCommas = true,
+            CommentHandling = JsonCommentHandling.Skip,
+        };
+        using JsonDocument? old = TryParse(stored, parsing);
+        if (old is null || type.FirstUnknown(old.RootElement) is not { } unknown)
+        {
+            return next;
+        }
+
+        // Each write numbers the references anew, so one inside an unknown member would lead to another object.
+        if (options.ReferenceHandler is not null && options.ReferenceHandler != ReferenceHandler.IgnoreCycles)
+        {
+            throw TypedErrors.CannotKeep(key, unknown, "JSON with a ReferenceHandler");
+        }
+
+        JsonNode merged = JsonNode.Parse(next, null, parsing)!;
+        JsonMerge merge = new(parsing);
+        merge.Visit(type, old.RootElement, merged);
+        return merge.FindUncertain() is { } change
+            ? throw TypedErrors.Unmatched(key, change.Unknown!, change.Type)
+            : Encoding.UTF8.GetBytes(merged.ToJsonString(options));
+    }
+
+    /// <summary>Null: a transaction has read other bytes, and puts a typed value in their place.</summary>
+    private static JsonDocument? TryParse(ReadOnlyMemory<byte> stored, JsonDocumentOptions parsing)
+    {
+        try
+        {
+            return JsonDocument.Parse(stored, parsing);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static string TextOf(JsonNode? value) => value?.ToJsonString() ?? "null";
+
+    /// <summary>What this type would write for a stored value that it has not changed.</summary>
+    private static string AsWritten(KnownMembers type, JsonElement stored)
+    {
+        try
+        {
+            return TextOf(JsonSerializer.SerializeToNode(stored.Deserialize(type.Type), type.Type));
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            // A getter may throw on an old value. That must not stop the update that mends it.
+            return stored.GetRawText();
+        }
+    }
+
+    /// <summary>
+    /// An object with unknown members may have moved: its old value is in another place, or its place has the old value
+    /// of another object. Null counts as a value, so this also finds one that is gone while another is new.
+    /// </summary>
+    private Change? FindUncertain()
+    {
+        HashSet<(Type, string?)> left = [.. changes.Select(change => (change.Type, change.Before))];
+        HashSet<(Type, string?)> came = [.. changes.Select(change => (change.Type, change.After))];
+        return changes.Find(one =>
+            one.Unknown is not null && (came.Contains((one.Type, one.Before)) || left.Contains((one.Type, one.After)))
+        );
+    }
+
+    /// <summary>Visits one place. A value that is gone has no <paramref name="next"/>, and a new one nothing stored.</summary>
+    private void Visit(KnownMembers? type, JsonElement stored, JsonNode? next)
+    {
+        if (type?.Element is { } element && (stored.ValueKind == JsonValueKind.Array || next is JsonArray))
+        {
+            JsonElement[] elements = stored.ValueKind == JsonValueKind.Array ? [.. stored.EnumerateArray()] : [];
+            VisitList(element, elements, next as JsonArray ?? []);
+        }
+        else if (type is not null)
+        {
+            VisitObject(type, stored, next as JsonObject);
+        }
+    }
+
+    private void VisitObject(KnownMembers type, JsonElement stored, JsonObject? next)
+    {
+        KnownMembers? reader = stored.ValueKind == JsonValueKind.Object ? type.ReaderOf(stored) : null;
+        KnownMembers? writer = next is null ? null : type.Named(type.Tag is { } tag ? next[tag]?.ToString() : null);
+        if (reader is not null && writer is not null && reader != writer)
+        {
+            // A value of another derived type is another object.
+            VisitObject(type, stored, null);
+            VisitObject(type, default, next);
+        }
+        else if ((reader ?? writer) is { } actual)
+        {
+            (string? before, string? after) = (reader is null ? null : AsWritten(type, stored), next?.ToJsonString());
+            string? unknown = VisitMembers(actual, reader is null ? [] : [.. stored.EnumerateObject()], next ?? []);
+            if (before != after)
+            {
+                // A derived value may move to a place of its own type, or of its base type.
+                changes.Add(new Change(type.Type.Type, before, after, unknown));
+                changes.Add(new Change(actual.Type.Type, before, after, unknown));
+            }
+        }
+    }
+
+    /// <summary>Returns the name of an unknown member of this object itself, if it has one.</summary>
+    private string? VisitMembers(KnownMembers type, JsonProperty[] stored, JsonObject next)
+    {
+        HashSet<string> added = [.. next.Select(member => member.Key)];
+        string? unknown = null;
+        foreach ((int place, JsonProperty member) in stored.Index())
+        {
+            if (type.Find(member.Name) is { } known)
+            {
+                added.Remove(known.Name);
+                Visit(known.Inner, member.Value, next[known.Name]);
+                continue;
+            }
+
+            // It keeps its place, because a discriminator must stay first.
+            unknown = member.Name;
+            next.Remove(unknown);
+            next.Insert(Math.Min(place, next.Count), unknown, JsonNode.Parse(member.Value.GetRawText(), null, parsing));
+        }
+
+        foreach (string name in added)
+        {
+            Visit(type.Find(name)?.Inner, default, next[name]);
+        }
+
+        return unknown;
+    }
+
+    private void VisitList(KnownMembers type, JsonElement[] stored, JsonArray next)
+    {
+        // If the number of equal elements has changed, nothing tells which of them are the old ones.
+        ILookup<string, int> places = Enumerable.Range(0, next.Count).ToLookup(place => TextOf(next[place]));
+        Dictionary<int, int> found = Enumerable
+            .Range(0, stored.Length)
+            .GroupBy(place => AsWritten(type, stored[place]))
+            .Where(equal => equal.Count() == places[equal.Key].Count())
+            .SelectMany(equal => equal.Zip(places[equal.Key]))
+            .ToDictionary();
+        if (found.Count < stored.Length && found.Count < next.Count)
+        {
+            // Elements were changed, and one of them may now look as another did before.
+            found = found.Where(pair => pair.Key == pair.Value).ToDictionary();
+        }
+
+        for (int place = 0; place < stored.Length; place++)
+        {
+            Visit(type, stored[place], found.TryGetValue(place, out int now) ? next[now] : null);
+        }
+
+        foreach (int place in Enumerable.Range(0, next.Count).Except(found.Values))
+        {
+            Visit(type, default, next[place]);
+        }
+    }
+
+    /// <summary>The known members of the object in one place, before and after the update. Null: there is none.</summary>
+    private sealed record Change(Type Type, string? Before, string? After, string? Unknown);
+}
