@@ -34,6 +34,16 @@ public sealed class LoomTestStore : IAsyncDisposable
     public TimeProvider Time => cluster.Time;
 
     /// <summary>
+    /// True: after each step or undo that it has recorded, a worker drops the job as if it had died. The job is taken over at
+    /// once, and its handler runs again from its first line. That shows code which needs a step and has none. Default false.
+    /// </summary>
+    public bool KillsWorkerAfterEachStep
+    {
+        get => cluster.Clock.KillsAfterEachStep;
+        set => cluster.Clock.KillsAfterEachStep = value;
+    }
+
+    /// <summary>
     /// Moves the clock. Timers fire and leases end on the way, each at its own time. When this returns, every lease that
     /// is due has ended, and its keys are deleted. Holders of locks, elections and jobs that are alive keep their leases.
     /// </summary>

@@ -3,7 +3,7 @@ namespace Loom.Store;
 /// <summary>Runs around each handler of a host, in the handler's scope. The one that was added first is outermost.</summary>
 public interface IJobMiddleware
 {
-    /// <summary>Runs around one attempt. If it returns, the job is completed. Default: it calls the handler.</summary>
+    /// <summary>Runs around one run of the handler. That run also ends, without an exception, when the job waits or is undone. Default: it calls the handler.</summary>
     /// <param name="job">The claim.</param>
     /// <param name="handler">The next middleware, or the handler.</param>
     /// <param name="cancellationToken">The handler's token.</param>

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -40,7 +39,7 @@ public sealed partial class LoomBuilder
         if (payloads.Length == 0)
         {
             throw new InvalidOperationException(
-                $"{typeof(THandler).Name} is no IJobHandler<TJob>. Implement that, or add an IJobHandler with AddJobWorker."
+                $"{typeof(THandler).Name} is no IJobHandler<TJob>. Implement that for each type of payload."
             );
         }
 
@@ -80,26 +79,6 @@ public sealed partial class LoomBuilder
     }
 
     /// <summary>
-    /// Makes this process a worker of a queue, from the start of the host to its stop. A host that stops gives its jobs
-    /// back at once. Those of a process that dies are taken over after <see cref="JobWorkerOptions.TimeToLive"/>.
-    /// The handler gets all jobs. Beside those of <c>AddJobHandler</c>, it gets only the jobs without a kind.
-    /// </summary>
-    /// <param name="queue">The queue's name, as <see cref="LoomJobs"/> takes it.</param>
-    /// <param name="configure">Changes the settings.</param>
-    /// <typeparam name="T">The handler. It is added as a scoped service, unless the host has it already.</typeparam>
-    public LoomBuilder AddJobWorker<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        string queue,
-        Action<JobWorkerOptions>? configure = null
-    )
-        where T : class, IJobHandler
-    {
-        Services.TryAddScoped<T>();
-        HandlersOf(queue, configure)
-            .Add(QueueHandlers.NoKind, (scope, job, token) => scope.GetRequiredService<T>().RunAsync(job, token));
-        return this;
-    }
-
-    /// <summary>
     /// Adds a recurring job, as <see cref="LoomJobs.ScheduleAsync"/> does. The host stores it after its start, and tries
     /// until the cluster has a quorum. Removing this call does not remove the schedule: <see cref="LoomJobs.UnscheduleAsync"/> does.
     /// Each definition is stored only once, so a server that restarts does not undo a later change (<see cref="JobScheduleOptions.Version"/>).
@@ -107,22 +86,11 @@ public sealed partial class LoomBuilder
     /// <param name="queue">The queue that gets the jobs.</param>
     /// <param name="name">The schedule's name in that queue.</param>
     /// <param name="cron">Five fields, or six with seconds first.</param>
-    /// <param name="payload">The payload of each job.</param>
+    /// <param name="payload">The payload of each job. Its type gives their kind.</param>
     /// <param name="options">Time zone, catching up, priority and attempts.</param>
     /// <exception cref="ArgumentException">
     /// At once: a name, the expression or the time zone is wrong. At the host's start: its injected queue refuses the kind.
     /// </exception>
-    public LoomBuilder AddJobSchedule(
-        string queue,
-        string name,
-        string cron,
-        ReadOnlyMemory<byte> payload = default,
-        JobScheduleOptions? options = null
-    ) => AddSchedule(queue, name, cron, _ => payload, options);
-
-    /// <summary>Adds a recurring job whose payload is JSON.</summary>
-    /// <inheritdoc cref="AddJobSchedule(string, string, string, ReadOnlyMemory{byte}, JobScheduleOptions?)"/>
-    [OverloadResolutionPriority(-1)]
     public LoomBuilder AddJobSchedule<T>(
         string queue,
         string name,
@@ -158,7 +126,7 @@ public sealed partial class LoomBuilder
                 ? null
                 : provider
                     .GetServices<QueueHandlers>()
-                    .SelectMany(other => other.Kinds ?? [], (other, kind) => (kind, other.ServiceKey))
+                    .SelectMany(other => other.Kinds, (other, kind) => (kind, other.ServiceKey))
                     .ToLookup(one => one.kind, one => one.ServiceKey),
         };
     }
@@ -169,7 +137,7 @@ public sealed partial class LoomBuilder
         string name,
         string cron,
         Func<ILoomStore, ReadOnlyMemory<byte>> payload,
-        JobScheduleOptions? options
+        JobScheduleOptions options
     )
     {
         Jobs.JobKeys.CheckName(queue, nameof(queue));
@@ -193,7 +161,7 @@ public sealed partial class LoomBuilder
     {
         LoomJobs jobs = QueueIn(provider, Name, queue);
         jobs.RequireKnown(
-            schedule.Options.Kind,
+            schedule.Options.Kind!,
             $"add the schedule {schedule.Name} on those servers, or through new LoomJobs(store, queue).ScheduleAsync"
         );
         return jobs;

@@ -6,9 +6,6 @@ namespace Loom.Store.Hosting;
 /// <summary>The handlers that a host has for one queue. They share one worker.</summary>
 internal sealed class QueueHandlers(string queue, string? store = null)
 {
-    /// <summary>The handler of <c>AddJobWorker</c> stands under this kind.</summary>
-    public const string NoKind = "";
-
     private readonly Dictionary<string, Func<IServiceProvider, JobClaim, CancellationToken, Task>> byKind = [];
 
     /// <summary>The key of the queue's <see cref="LoomJobs"/> among the services.</summary>
@@ -16,16 +13,14 @@ internal sealed class QueueHandlers(string queue, string? store = null)
 
     public JobWorkerOptions Options { get; } = new();
 
-    /// <summary>Null: the only handler takes all jobs, as it did before jobs had kinds.</summary>
-    public IReadOnlyCollection<string>? Kinds => byKind.Keys.Any(kind => kind != NoKind) ? byKind.Keys : null;
+    public IReadOnlyCollection<string> Kinds => byKind.Keys;
 
     public void Add(string kind, Func<IServiceProvider, JobClaim, CancellationToken, Task> handler)
     {
         if (!byKind.TryAdd(kind, handler))
         {
-            string jobs = kind == NoKind ? "jobs without a kind" : $"the kind '{kind}'";
             throw new InvalidOperationException(
-                $"The queue {queue} has a handler for {jobs} already. Remove one, or give its payload another [JobKind]."
+                $"The queue {queue} has a handler for the kind '{kind}' already. Remove one, or give its payload another [JobKind]."
             );
         }
     }
@@ -34,7 +29,7 @@ internal sealed class QueueHandlers(string queue, string? store = null)
     public JobWorkerOptions OptionsIn(IServiceProvider services)
     {
         JobWorkerOptions options = Options.Checked();
-        options.Kinds = Kinds ?? options.Kinds;
+        options.Kinds = Kinds;
         options.LoggerFactory ??= services.GetService<ILoggerFactory>();
         options.OnDead = async (job, token) =>
         {
@@ -56,12 +51,9 @@ internal sealed class QueueHandlers(string queue, string? store = null)
         AsyncServiceScope scope = services.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
         {
+            // Inside the middleware and the scope, so that both last until the steps have ended, and no longer.
             Func<Task> run = () =>
-                (byKind.GetValueOrDefault(job.Held.Record.Kind ?? NoKind) ?? byKind[NoKind])(
-                    scope.ServiceProvider,
-                    job,
-                    token
-                );
+                job.Run.DriveAsync(() => byKind[job.Held.Record.Kind!](scope.ServiceProvider, job, token));
             foreach (IJobMiddleware middleware in scope.ServiceProvider.GetServices<IJobMiddleware>().Reverse())
             {
                 Func<Task> inner = run;

@@ -29,7 +29,7 @@ internal sealed class AttemptMeasurement(JobMetrics metrics, HeldJob held)
     /// <summary>To be called before the claim is disposed of.</summary>
     public void End()
     {
-        string outcome = held.Outcome ?? (held.Lost.IsCancellationRequested ? "lost" : "given_back");
+        string outcome = held.Outcome ?? (held.IsLost || held.IsStopped ? "lost" : "given_back");
         metrics.Ended(held.Keys.Queue, held.Record.Kind, outcome, ran);
     }
 }

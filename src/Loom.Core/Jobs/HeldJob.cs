@@ -3,30 +3,38 @@ using Loom.Store.Records;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>A claim from its beginning to its end. Each way to end it is one fenced transaction that deletes it (J2).</summary>
+/// <summary>
+/// A claim from its beginning to its end. Others may change the job's record meanwhile, as a cancel does. So each way to
+/// end the claim is a function of the record, and one transaction under the condition that it is unchanged (J2).
+/// </summary>
 internal sealed class HeldJob : IAsyncDisposable
 {
-    private readonly WorkerParts worker;
+    public static readonly Transaction Nothing = new([], [], []);
+
     private readonly RenewedLease lease;
-    private readonly Fence fence;
+    private readonly long epoch;
     private readonly Lock gate = new();
 
-    // Never disposed of: it has no timer, and a late word that the claim has ended must find it.
-    private readonly CancellationTokenSource lost = new();
+    // Never disposed of: a late word that the claim has ended must find it.
+    private readonly CancellationTokenSource cancelled = new();
     private readonly CancellationTokenRegistration leaseLost;
+    private volatile StoredJob stored;
     private Phase phase;
     private bool isGone;
+    private bool isDisposed;
+    private long changedAt;
+    private long endedAt;
 
-    public HeldJob(WorkerParts worker, string id, JobRecord record, RenewedLease lease, FencingToken token)
+    /// <param name="worker">The holder.</param>
+    /// <param name="self">Its lease.</param>
+    /// <param name="job">As the claim has written it.</param>
+    /// <param name="waited">The record before that.</param>
+    public HeldJob(WorkerParts worker, WorkerLease.Registration self, StoredJob job, JobRecord waited)
     {
-        this.worker = worker;
-        this.lease = lease;
-        Id = id;
-        Record = record;
-        fence = new Fence(token);
-        Fenced = new FencedStore(worker.Store, token, lease.History, NoteGone);
-        leaseLost = lease.Lost.UnsafeRegister(static held => ((HeldJob)held!).NoteGone(), this);
-        worker.View.Hold(id, token.Revision.Number, NoteGone);
+        (Worker, lease, epoch, stored, Record) = (worker, self.Lease, self.Epoch, job, job.Record);
+        (changedAt, DueAt) = (job.ModRevision, waited.DueSince);
+        leaseLost = lease.Lost.UnsafeRegister(static held => ((HeldJob)held!).NoteLost(isGone: false), this);
+        worker.View.Hold(this);
     }
 
     private enum Phase
@@ -36,273 +44,347 @@ internal sealed class HeldJob : IAsyncDisposable
         Ended,
     }
 
-    public string Id { get; }
+    public WorkerParts Worker { get; }
 
-    public ILoomStore Store => worker.Store;
+    public string Id => stored.Id;
 
-    public LoomJobs Queue => worker.Queue;
+    public ILoomStore Store => Worker.Store;
 
-    public JobKeys Keys => worker.Keys;
+    public JobKeys Keys => Worker.Keys;
 
+    /// <summary>As it was claimed.</summary>
     public JobRecord Record { get; }
 
-    /// <summary>Since when the job could have run. Null: unknown, as for a step without a delay or after a takeover.</summary>
-    public DateTimeOffset? DueAt { get; init; }
+    /// <summary>Since when the job could have run. Null: unknown, as after a takeover.</summary>
+    public DateTimeOffset? DueAt { get; }
 
     /// <summary>How the holder has ended the claim, in the words of the metrics. Null: it has not.</summary>
     public string? Outcome { get; private set; }
 
-    public FencedStore Fenced { get; }
+    public FencingToken Fence => field ??= new(epoch, new Revision(stored.CreateRevision), stored.Key);
 
-    public CancellationToken Lost => lost.Token;
+    public FencedStore Fenced => field ??= new(Store, Fence, lease.History, () => NoteLost(isGone: true));
+
+    /// <summary>The handler's token.</summary>
+    public CancellationToken Token => cancelled.Token;
+
+    /// <summary>Another worker may have the job by now.</summary>
+    public bool IsLost { get; private set; }
+
+    /// <summary>The job was cancelled, or has passed its deadline, since this claim began.</summary>
+    public bool IsStopped => stored.Record.EndsAs != Record.EndsAs;
 
     public bool HasEnded => phase == Phase.Ended;
 
-    /// <summary>The holder tried to complete or fail the job, with or without success.</summary>
-    public bool TriedToEnd { get; set; }
+    /// <summary>The last revision at which the job or its journal is known to have changed.</summary>
+    public long ChangedAt => Volatile.Read(ref changedAt);
 
-    public ValueTask<TransactionResult> CompleteAsync(Transaction own, CancellationToken token) =>
-        EndAsync("done", () => FinishAsync(own, token));
+    /// <summary>Hears of such a change. It must not block. Null: a stop cancels the token at once.</summary>
+    public Action? Changed { get; set; }
 
-    /// <summary>What the completion stores for the steps after this job, and for callers that await it.</summary>
-    public ReadOnlyMemory<byte> Result { get; set; }
+    /// <summary>Hears of progress, which shows that the job does not kill its worker at once (J4).</summary>
+    public Action? Progressed { get; set; }
 
-    /// <summary>The writes of the steps that the completion adds; null: none.</summary>
-    public Operation? Steps { get; set; }
+    // What this claim may have written. They are set before the write, because its response may be lost.
+    public bool WroteSteps { get; set; }
 
-    public async ValueTask FailAsync(string error, Exception? cause, bool retry, CancellationToken token)
-    {
-        DateTimeOffset now = worker.Store.Time.GetUtcNow();
-        JobRecord failed = Record.AttemptFailed(error, now);
-        if (
-            retry
-            && Record.HasAttemptsLeft
-            && worker.RetryDelayOf(failed.ToInfo(Keys.Queue, Id, JobState.Running), cause) is { } delay
-        )
-        {
-            await WaitAsync(failed, delay, token).ConfigureAwait(false);
-            return;
-        }
+    public bool WroteProgress { get; set; }
 
-        JobRecord dead = failed.Ended(JobState.Dead, now);
-        await EndAsync("dead", () => LeaveAsync(JobWrites.PutAside(Keys, Id, dead), token)).ConfigureAwait(false);
-        await worker.DiedAsync(Id, dead, token).ConfigureAwait(false);
-    }
+    /// <summary>Reads that see the claim, and each change that the holder has heard of.</summary>
+    public JobReads Reads => new(JobReads.RunnerOf(Store, ReadConsistency.AtLeast(new(ChangedAt))), Keys);
 
-    /// <summary>Ends the claim, and the job waits.</summary>
-    public async ValueTask WaitAsync(JobRecord record, TimeSpan delay, CancellationToken token)
-    {
-        DateTimeOffset now = worker.Store.Time.GetUtcNow();
-        Operation[] writes = JobWrites.Wait(Keys, Id, record.WaitingUntil(now + delay), now);
-        await EndAsync(record.Attempts < Record.Attempts ? "postponed" : "failed", () => LeaveAsync(writes, token))
-            .ConfigureAwait(false);
-    }
-
-    /// <summary>J3: whatever fails here, the claim does not outlive its holder under a lease that is renewed.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        bool stands;
-        lock (gate)
-        {
-            stands = phase != Phase.Ended && !isGone;
-            phase = Phase.Ended;
-        }
-
-        // A store without space refuses the put, and takes the delete. The attempt counts then.
-        if (
-            stands
-            && !await TryLeaveAsync(JobWrites.Wait(Keys, Id, Record.GivenBack(), Store.Time.GetUtcNow()))
-                .ConfigureAwait(false)
-            && !await TryLeaveAsync([Keys.Claim.Delete(Id)]).ConfigureAwait(false)
-        )
-        {
-            await lease.LoseAsync("a claim could not be given back").ConfigureAwait(false);
-        }
-
-        worker.View.Drop(Id, fence.Token.Revision.Number);
-        leaseLost.Unregister();
-        _ = lost.CancelAsync();
-    }
-
-    private async ValueTask<TransactionResult> EndAsync(string outcome, Func<ValueTask<TransactionResult>> write)
+    /// <summary>The job as it is at a revision. Null: it is neither ready nor running.</summary>
+    public void See(StoredJob? job, long revision)
     {
         lock (gate)
         {
-            if (phase != Phase.Held)
+            if (revision <= stored.CreateRevision || revision < changedAt)
             {
-                throw new InvalidOperationException(
-                    $"The claim of the job {Id} was already completed, failed, postponed or given back. Nothing was written."
-                );
+                return;
             }
 
-            (phase, TriedToEnd) = (Phase.Ending, true);
+            if (job?.State != JobState.Running || job.CreateRevision != stored.CreateRevision)
+            {
+                NoteLost(isGone: true);
+                return;
+            }
+
+            (stored, changedAt) = (job, revision);
         }
 
-        TransactionResult? result = null;
+        (Changed ?? (IsStopped ? () => Cancel(TimeSpan.Zero) : null))?.Invoke();
+    }
+
+    /// <summary>Cancels the handler's token. Its callbacks run on another thread.</summary>
+    public void Cancel(TimeSpan after)
+    {
+        if (after > TimeSpan.Zero)
+        {
+            cancelled.CancelAfter(after);
+        }
+        else
+        {
+            _ = cancelled.CancelAsync();
+        }
+    }
+
+    /// <summary>For a test: the worker forgets the job without a write, as if it had died and another one had come.</summary>
+    public void Drop() => NoteLost(isGone: true);
+
+    /// <summary>Reads the job, after a write was refused or its response was lost.</summary>
+    public async ValueTask<(StoredJob? Job, OperationResult[] More)> ReadAsync(
+        Operation[] more,
+        CancellationToken token
+    )
+    {
+        JobReads reads = new(JobReads.RunnerOf(Store, null), Keys);
+        ((StoredJob? job, OperationResult[] results, Revision revision), _) = await IdempotentRetry
+            .RunAsync(() => reads.JobAsync(Id, more, token), lease, token)
+            .ConfigureAwait(false);
+        See(job, revision.Number);
+        return (job, results);
+    }
+
+    /// <summary>Repeats a read through a change of leader.</summary>
+    public async ValueTask RepeatAsync(Func<ValueTask> read) =>
+        await IdempotentRetry
+            .RunAsync(
+                async () =>
+                {
+                    await read().ConfigureAwait(false);
+                    return true;
+                },
+                lease,
+                Token
+            )
+            .ConfigureAwait(false);
+
+    /// <exception cref="FenceLostException">The claim has ended.</exception>
+    public void RequireStanding()
+    {
+        if (Volatile.Read(ref isGone))
+        {
+            throw Refusal("has gone to another worker, or was given back");
+        }
+    }
+
+    /// <summary>Sends the caller's transaction together with writes of the job. A try without a response is repeated.</summary>
+    /// <param name="guards">They hold only once, and only while the claim stands.</param>
+    /// <param name="writes">The job's own.</param>
+    /// <param name="own">The caller's.</param>
+    /// <param name="token">Stops the waiting, not the write.</param>
+    /// <returns>The caller's result, or null if a guard may have failed. And whether an earlier try may have been applied.</returns>
+    public async ValueTask<(TransactionResult? Result, bool InDoubt)> SendAsync(
+        Compare[] guards,
+        IReadOnlyList<Operation> writes,
+        Transaction own,
+        CancellationToken token
+    )
+    {
+        token.ThrowIfCancellationRequested();
+        own.History?.ThrowIfEnded();
+        bool isShared = own is { Compares: [], Success: [], Failure: [] };
+        Operation[] otherwise = own.Compares.Count == 0 ? [] : [new NestedOperation(new(guards, own.Failure, []))];
+        Transaction whole = isShared
+            ? new(guards, writes, []) { History = lease.History }
+            : new([.. guards, .. own.Compares], [.. own.Success, .. writes], otherwise) { History = lease.History };
+        ValueTask<TransactionResult> TryAsync() =>
+            isShared ? new(Worker.Shared.RunAsync(whole).WaitAsync(token)) : Store.TransactAsync(whole, null, token);
         try
         {
-            return result = await write().ConfigureAwait(false);
+            // A failure branch that writes leaves the guards standing, so a second try could apply it twice.
+            bool isRepeated = !Locks.Fence.Writes(own.Failure);
+            (TransactionResult result, bool inDoubt) = isRepeated
+                ? await IdempotentRetry.RunAsync(TryAsync, lease, token).ConfigureAwait(false)
+                : (await TryAsync().ConfigureAwait(false), false);
+            return result switch
+            {
+                { Succeeded: true } => (result with { Results = [.. result.Results.Take(own.Success.Count)] }, inDoubt),
+                { Results: [TransactionResult { Succeeded: true } other] } => (
+                    result with
+                    {
+                        Results = other.Results,
+                    },
+                    inDoubt
+                ),
+                { Deduplicated: true } when !isRepeated => throw FenceErrors.BranchUnknown(Fence),
+                _ => (null, inDoubt || result.Deduplicated),
+            };
         }
-        catch (FenceLostException)
+        catch (LoomException refusal)
+            when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied }
+                && lease.History.HasEnded
+            )
         {
-            NoteGone();
-            throw;
+            NoteLost(isGone: true);
+            throw FenceErrors.OtherHistory(Fence, lease.History.Reason!);
+        }
+    }
+
+    /// <summary>Ends the claim, together with the caller's transaction. If its conditions do not hold, the claim stands.</summary>
+    public async ValueTask<TransactionResult> EndAsync(RunEnd end, Transaction own, CancellationToken token)
+    {
+        lock (gate)
+        {
+            phase =
+                phase == Phase.Held
+                    ? Phase.Ending
+                    : throw new InvalidOperationException(
+                        $"The job {Id} was already completed, failed, postponed or given back. Nothing was written."
+                    );
+        }
+
+        (TransactionResult? Result, JobRecord? Record) written = default;
+        try
+        {
+            written = await WriteAsync(end, own, token).ConfigureAwait(false);
         }
         finally
         {
             lock (gate)
             {
-                Outcome = result is { Succeeded: true } ? outcome : null;
-                phase = phase == Phase.Ending && result is not { Succeeded: true } ? Phase.Held : Phase.Ended;
-                TellIfGone();
+                bool hasEnded = written.Result is { Succeeded: true };
+                (Outcome, endedAt) = hasEnded ? (end.Outcome, written.Result!.Revision.Number) : (null, 0);
+                phase = phase == Phase.Ending && !hasEnded ? Phase.Held : Phase.Ended;
+                CancelIfLost();
+            }
+        }
+
+        if (Outcome is not null && written.Record is { State: JobState.Dead, ParentData: null } dead)
+        {
+            Outcome = "dead";
+            await Worker.DiedAsync(Id, dead, token).ConfigureAwait(false);
+        }
+
+        return written.Result!;
+    }
+
+    /// <summary>Gives the job back unless the claim has ended. If that fails, the worker's upkeep does it (J3).</summary>
+    public async ValueTask DisposeAsync()
+    {
+        try
+        {
+            if (phase == Phase.Held && !isGone)
+            {
+                await EndAsync(RunEnd.GivenBack, Nothing, CancellationToken.None).ConfigureAwait(false);
+            }
+        }
+        catch (Exception exception) when (exception is LoomException or InvalidOperationException) { }
+
+        phase = Phase.Ended;
+        if (!Interlocked.Exchange(ref isDisposed, true))
+        {
+            leaseLost.Unregister();
+            Worker.View.Leave(Id, lease.History.HasEnded ? 0 : endedAt);
+        }
+    }
+
+    private async ValueTask<(TransactionResult, JobRecord)> WriteAsync(
+        RunEnd end,
+        Transaction own,
+        CancellationToken token
+    )
+    {
+        for (bool wasInDoubt = false; ; )
+        {
+            (StoredJob known, DateTimeOffset now) = (stored, Store.Time.GetUtcNow());
+            JobRecord next = Next(known, end, now);
+            ValueTask<(TransactionResult?, bool)> Send(long keeper) =>
+                SendAsync([known.Unchanged], JobWrites.Move(Keys, Id, known, next, now, keeper), own, token);
+            (TransactionResult? result, bool inDoubt) = await (
+                next is { State: JobState.Done, ExpiresAt: null }
+                    ? SharedLeases.WriteAsync(Store, Keys.Done.Text(""), Worker.Options.KeepDone, Send, token)
+                    : Send(0)
+            ).ConfigureAwait(false);
+            if (result is not null)
+            {
+                return (result, next);
+            }
+
+            wasInDoubt |= inDoubt;
+            if (await FindOwnAsync(wasInDoubt, token).ConfigureAwait(false) is { } found)
+            {
+                return (found, next);
             }
         }
     }
 
-    /// <summary>A second try is refused by the fence if the first was applied. The job's record tells which it was.</summary>
-    private async ValueTask<TransactionResult> FinishAsync(Transaction own, CancellationToken token)
+    private JobRecord Next(StoredJob known, RunEnd end, DateTimeOffset now)
     {
-        // A failure branch that writes leaves the claim standing, so a second try could apply it twice.
-        (TransactionResult? result, bool inDoubt) = Fence.Writes(own.Failure)
-            ? (await TryFinishAsync(own, token).ConfigureAwait(false), false)
-            : await IdempotentRetry.RunAsync(() => TryFinishAsync(own, token), lease, token).ConfigureAwait(false);
-        if (result is null)
+        if (known.Record.EndsAs != Record.EndsAs)
         {
-            return inDoubt ? await FindOwnAsync(token).ConfigureAwait(false) : throw FenceErrors.FenceLost(fence.Token);
+            end =
+                end.Outcome == RunEnd.Done
+                    ? throw Refusal("was cancelled, or has passed its deadline")
+                    : RunEnd.GivenBack;
         }
 
-        return result.Succeeded ? result with { Results = [.. result.Results.Take(own.Success.Count)] } : result;
+        JobRecord next = end.Change(
+            known.Record with
+            {
+                Claim = known.CreateRevision,
+                HasSteps = known.Record.HasSteps || WroteSteps,
+                HasProgress = known.Record.HasProgress || WroteProgress,
+                Suspects = WroteSteps || WroteProgress ? null : known.Record.Suspects,
+            },
+            now
+        );
+
+        // A signal has come that the handler has not seen (J11).
+        return Worker.Kept(known.ModRevision > end.Seen ? next.Woken(now) : next, now);
     }
 
-    private async ValueTask<TransactionResult> FindOwnAsync(CancellationToken token)
+    /// <summary>Null: the claim stands. The record of a job names the claim that has ended by its own write.</summary>
+    private async ValueTask<TransactionResult?> FindOwnAsync(bool inDoubt, CancellationToken token)
     {
         StoredJob? job;
-        long revision;
         try
         {
-            JobReads reads = new((read, ct) => worker.Store.TransactAsync(read, null, ct), Keys);
-            (job, _, Revision at) = await Retries
-                .RunAsync(() => reads.JobAsync(Id, [], token), token)
-                .ConfigureAwait(false);
-            revision = job is { IsOpen: false } ? job.Unchanged.Number : at.Number;
+            (job, _) = await ReadAsync([], token).ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
+        catch (Exception exception) when (inDoubt && exception is LoomException or ObjectDisposedException)
         {
             throw IdempotentRetry.Unknown(exception);
         }
 
-        // The record of this job may be gone, and its key used again.
-        return job is null || job.Record.CreatedAt != Record.CreatedAt ? throw IdempotentRetry.Unknown(null)
-            : job.Record.Claim == fence.Token.Revision.Number
-                ? new()
-                {
-                    Revision = new Revision(revision),
-                    Succeeded = true,
-                    Deduplicated = true,
-                }
-            : throw FenceErrors.FenceLost(fence.Token);
-    }
-
-    private async ValueTask<TransactionResult> LeaveAsync(Operation[] writes, CancellationToken token)
-    {
-        Transaction leave = Guarded(writes);
-        (TransactionResult result, bool inDoubt) = await IdempotentRetry
-            .RunAsync(() => worker.Store.TransactAsync(leave, null, token), lease, token)
-            .ConfigureAwait(false);
-        return result.Succeeded ? result
-            : inDoubt ? throw IdempotentRetry.Unknown(null)
-            : throw FenceErrors.FenceLost(fence.Token);
-    }
-
-    private async ValueTask<bool> TryLeaveAsync(Operation[] writes)
-    {
-        try
+        if (inDoubt && job?.Record.Claim == stored.CreateRevision)
         {
-            await LeaveAsync(writes, lease.Lost).ConfigureAwait(false);
-            return true;
-        }
-        catch (FenceLostException)
-        {
-            return true;
-        }
-        catch (Exception exception)
-            when (exception is LoomException or OperationCanceledException or ObjectDisposedException)
-        {
-            return false;
-        }
-    }
-
-    /// <summary>Null: the fence has refused it.</summary>
-    private async ValueTask<TransactionResult?> TryFinishAsync(Transaction caller, CancellationToken token)
-    {
-        DateTimeOffset now = Store.Time.GetUtcNow();
-        JobRecord own = Record with { Claim = fence.Token.Revision.Number, Deaths = 0 };
-        JobRecord done = own.Ended(JobState.Done, now);
-        try
-        {
-            if (Record.IsStep || Steps is not null)
+            return new()
             {
-                Operation[] writes = Record.IsStep
-                    ? JobWrites.FinishStep(Keys, Id, done, Result)
-                    : [.. JobWrites.BecomeGraph(Keys, Id, own, Result, now), .. JobWrites.ClearSteps(Keys, Id)];
-                return await SendAsync(caller, Steps is null ? writes : [.. writes, Steps], token)
-                    .ConfigureAwait(false);
-            }
+                Revision = new(job.ModRevision),
+                Succeeded = true,
+                Deduplicated = true,
+            };
+        }
 
-            return await SharedLeases
-                .WriteAsync(
-                    Store,
-                    Keys.Ended.Text(""),
-                    worker.Options.KeepDone,
-                    keeper => SendAsync(caller, JobWrites.Finish(Keys, Id, done, Result, keeper), token),
-                    token
-                )
-                .ConfigureAwait(false);
-        }
-        catch (FenceLostException)
+        // The record of this job may be gone, and its key used again.
+        if (inDoubt && job?.Record.Nonce != Record.Nonce)
         {
-            return null;
+            throw IdempotentRetry.Unknown(null);
         }
+
+        RequireStanding();
+        return null;
     }
 
-    /// <summary>A completion without the caller's own writes meets no other, so it can share an entry.</summary>
-    private async ValueTask<TransactionResult> SendAsync(
-        Transaction caller,
-        Operation[] writes,
-        CancellationToken token
-    )
-    {
-        if (caller is not { Compares: [], Success: [], Failure: [] } || token.CanBeCanceled)
-        {
-            return await Fenced
-                .TransactAsync(caller with { Success = [.. caller.Success, .. writes] }, null, token)
-                .ConfigureAwait(false);
-        }
+    private FenceLostException Refusal(string why) =>
+        new($"The job {Id} {why}. Outcome of this write: not applied. Stop this work.", Fence);
 
-        TransactionResult result = await worker.Completions.RunAsync(Guarded(writes)).ConfigureAwait(false);
-        return result.Succeeded ? result : throw FenceErrors.FenceLost(fence.Token);
-    }
-
-    private Transaction Guarded(Operation[] writes) => new([fence.Stands], writes, []) { History = lease.History };
-
-    private void NoteGone()
+    private void NoteLost(bool isGone)
     {
         lock (gate)
         {
-            isGone = true;
-            TellIfGone();
+            (IsLost, this.isGone) = (true, this.isGone || isGone);
+            CancelIfLost();
         }
     }
 
-    /// <summary>
-    /// Not while the holder ends the job: its own write deletes the claim, and must not cancel its own call. The holder's
-    /// callbacks run on another thread.
-    /// </summary>
-    private void TellIfGone()
+    /// <summary>Not while the holder ends the job: its own write ends the claim, and must not cancel its own call.</summary>
+    private void CancelIfLost()
     {
-        if (isGone && phase == Phase.Held)
+        if (IsLost && phase == Phase.Held)
         {
-            _ = lost.CancelAsync();
+            Cancel(TimeSpan.Zero);
         }
     }
 }

@@ -11,6 +11,9 @@ internal static class IdempotentRetry
     /// <summary>By the system's clock: a test's clock must not have to move for a retry.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>After a refusal that only an operator can mend.</summary>
+    public static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(1);
+
     /// <summary>The response, and whether an earlier try may have been applied too.</summary>
     /// <exception cref="LoomException">A lasting fault, or the last one. Its outcome is that of all tries.</exception>
     public static async ValueTask<(T Response, bool InDoubt)> RunAsync<T>(

@@ -1,93 +1,190 @@
 using System.Diagnostics;
 using Loom.Store.Diagnostics;
+using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>One run of a handler, with its time limit and its span in the trace of the enqueue.</summary>
-/// <param name="job">The claim.</param>
-/// <param name="options">Have the default time limit.</param>
-/// <param name="drained">The worker stops, and its handlers have had their time.</param>
-/// <param name="abandon">The process is about to end.</param>
-internal sealed class JobAttempt(
-    JobClaim job,
-    JobWorkerOptions options,
-    CancellationToken drained,
-    CancellationToken abandon
-) : IDisposable
+/// <summary>
+/// One run of a handler, with its time limit and its span in the trace of the enqueue. It ends the claim as the handler
+/// ended. The claim stands until then, also after a cancel or the time limit. So the job keeps its place in each limit (J3).
+/// </summary>
+internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 {
-    private readonly CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(
-        drained,
-        job.Lost
-    );
+    private readonly JobClaim job = new(held, stop.Begun);
+    private readonly TimeSpan? limit = held.Record.Timeout ?? held.Worker.Options.Timeout;
+    private volatile bool isOverTime;
+    private bool isLoaded;
 
-    /// <summary>May outlive the attempt, if the handler ignores its token.</summary>
-    public Task Handler { get; private set; } = Task.CompletedTask;
+    private ILogger Log => held.Worker.Log;
 
-    /// <summary>What the handler threw, a <see cref="TimeoutException"/> after its time limit, or null.</summary>
-    public async Task<Exception?> RunAsync(Func<JobClaim, CancellationToken, Task> handler)
+    /// <param name="handler">Does the job.</param>
+    /// <param name="returned">Called when the handler has, before the claim ends.</param>
+    public async Task RunAsync(Func<JobClaim, CancellationToken, Task> handler, Action returned)
+    {
+        await using (held.ConfigureAwait(false))
+        {
+            stop.Begun.ThrowIfCancellationRequested();
+            AttemptMeasurement? measurement = AttemptMeasurement.Begin(held);
+            Exception? exception = await CatchAsync(handler).ConfigureAwait(false);
+            measurement?.HandlerEnded();
+            returned();
+            await SettleAsync(exception).ConfigureAwait(false);
+            measurement?.End();
+        }
+    }
+
+    private async Task<Exception?> CatchAsync(Func<JobClaim, CancellationToken, Task> handler)
     {
         using Activity? span = StartSpan();
-        Exception? exception = null;
+        using CancellationTokenRegistration drain = stop.Drained.UnsafeRegister(
+            static own => ((HeldJob)own!).Cancel(TimeSpan.Zero),
+            held
+        );
+
+        // The timer is set first: a test moves its clock as soon as the handler has begun.
+        using ITimer? timer = limit is { } time
+            ? held.Store.Time.CreateTimer(_ => NoteOverTime(), null, time, Timeout.InfiniteTimeSpan)
+            : null;
         try
         {
-            await RunWithinAsync(handler, job.Held.Record.Timeout ?? options.Timeout).ConfigureAwait(false);
+            await job.LoadAsync().ConfigureAwait(false);
+            isLoaded = true;
+
+            // On another thread, so that a handler that blocks can be abandoned too.
+            Task running = stop.Abandoned.CanBeCanceled
+                ? Task.Run(() => handler(job, held.Token), CancellationToken.None)
+                : handler(job, held.Token);
+            await WaitAsync(running).ConfigureAwait(false);
+            await job.Run.FinishAsync().ConfigureAwait(false);
+            return null;
         }
 #pragma warning disable CA1031 // Whatever a handler throws fails its job, not the worker.
         catch (Exception thrown)
 #pragma warning restore CA1031
         {
-            exception = thrown;
             _ = span?.SetStatus(ActivityStatusCode.Error, thrown.Message);
-
-            // An abandoned handler must get its cancellation before the source is disposed of.
-            if (abandon.IsCancellationRequested)
+            if (stop.Abandoned.IsCancellationRequested)
             {
-                await ending.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                held.Cancel(TimeSpan.Zero);
             }
-        }
 
-        return exception;
+            return isOverTime
+                ? new TimeoutException($"The attempt took longer than its time limit of {limit}.", thrown)
+                : thrown;
+        }
     }
 
-    public void Dispose() => ending.Dispose();
-
-    private async Task RunWithinAsync(Func<JobClaim, CancellationToken, Task> handler, TimeSpan? timeout)
+    private void NoteOverTime()
     {
-        CancellationToken token = ending.Token;
-        if (timeout is not { } limit)
+        isOverTime = true;
+        held.Cancel(TimeSpan.Zero);
+    }
+
+    private async Task WaitAsync(Task running)
+    {
+        await running.WaitAsync(held.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running
+            .WaitAsync(held.Worker.Options.DrainTimeout, stop.Abandoned)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!running.IsCompleted)
         {
-            // On another thread, so that a handler that blocks can be abandoned too.
-            await (
-                abandon.CanBeCanceled
-                    ? Task.Run(() => handler(job, token), CancellationToken.None).WaitAsync(abandon)
-                    : handler(job, token)
-            ).ConfigureAwait(false);
-            return;
+            Log.HandlerHangs(held.Id, held.Keys.Queue);
         }
 
-        // The timer is set first: a test moves its clock as soon as the handler has begun.
-        using CancellationTokenSource over = new(limit, job.Held.Store.Time);
-        Handler = Task.Run(() => handler(job, token), CancellationToken.None);
-        await Handler.WaitAsync(abandon).WaitAsync(over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (Handler.IsCompleted || !over.IsCancellationRequested)
+        await running.WaitAsync(stop.Abandoned).ConfigureAwait(false);
+    }
+
+    private async Task SettleAsync(Exception? exception)
+    {
+        try
         {
-            await Handler.WaitAsync(abandon).ConfigureAwait(false);
-            return;
+            try
+            {
+                await EndAsync(EndOf(exception)).ConfigureAwait(false);
+            }
+            catch (LoomException refusal) when (SharedEntries.IsTooLarge(refusal))
+            {
+                // No request can hold the result. Given back, the job would run for ever.
+                await EndAsync(Failed(refusal)).ConfigureAwait(false);
+            }
+        }
+        catch (FenceLostException)
+        {
+            Log.ClaimLost(held.Id, held.Keys.Queue);
+        }
+        catch (Exception refusal)
+            when (refusal is LoomException or (InvalidOperationException and not ObjectDisposedException))
+        {
+            // InvalidOperationException: the handler has not awaited its own call to end the job. The fence decides.
+            Log.EndNotSaved(held.Id, held.Keys.Queue, refusal.Message);
+
+            // Given back, the job is due at once. Without a pause it would run again and again.
+            await Task.Delay(IdempotentRetry.AfterRefusal, stop.Begun).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask EndAsync(RunEnd? end) =>
+        _ = end is null
+            ? null
+            : await held.EndAsync(end, HeldJob.Nothing, CancellationToken.None).ConfigureAwait(false);
+
+    /// <summary>Null: the claim has ended, or the job is given back.</summary>
+    private RunEnd? EndOf(Exception? exception)
+    {
+        if (held.HasEnded)
+        {
+            if (exception is not (null or OperationCanceledException))
+            {
+                Log.FailedAfterEnd(exception, held.Id, held.Keys.Queue);
+            }
+
+            return null;
         }
 
-        // The handler gets some time to end, so that the next attempt seldom runs beside it.
-        _ = ending.CancelAsync();
-        await Handler.WaitAsync(options.DrainTimeout, abandon).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!Handler.IsCompletedSuccessfully)
+        if (job.Run.End is { } end)
         {
-            string still = Handler.IsCompleted
-                ? ""
-                : " Its handler ignores the token, and keeps its place in the worker.";
-            throw new TimeoutException(
-                $"The attempt took longer than its time limit of {limit}.{still}",
-                Handler.Exception?.InnerException
-            );
+            return end;
         }
+
+        if (!isLoaded && exception is LoomException { Code: LoomErrorCode.Corruption })
+        {
+            return RunEnd.PutAside(exception.Message, hasUndo: false);
+        }
+
+        if (exception is null && !job.TriedToEnd)
+        {
+            return job.Completion();
+        }
+
+        if (JobValues.IsForOtherVersion(exception))
+        {
+            Log.JobLeft(held.Id, held.Keys.Queue, exception!.Message);
+            held.Worker.View.NoteUnreadable(held.Id, held.Record);
+            return RunEnd.Unreadable($"The worker {held.Record.Worker} has left the job: {exception.Message}");
+        }
+
+        if (held.IsLost || held.IsStopped)
+        {
+            Log.ClaimLost(held.Id, held.Keys.Queue);
+            return null;
+        }
+
+        if (stop.Begun.IsCancellationRequested)
+        {
+            // Client libraries wrap a cancellation, and the services of a handler may have stopped first.
+            Log.GivenBack(exception is OperationCanceledException ? null : exception, held.Id, held.Keys.Queue);
+            return null;
+        }
+
+        return Failed(exception);
+    }
+
+    private RunEnd Failed(Exception? exception)
+    {
+        Log.AttemptFailed(exception, held.Record.Attempts, held.Id, held.Keys.Queue);
+        string error = exception?.ToString()
+            ?? "The handler returned, but its own call to complete or fail the job had not succeeded.";
+        return job.Failure(error, exception);
     }
 
     private Activity? StartSpan()
@@ -99,13 +196,12 @@ internal sealed class JobAttempt(
 
         // Without a parent of its own, the span must not become a child of whatever has started the worker.
         Activity.Current = null;
-        JobRecord record = job.Held.Record;
-        _ = ActivityContext.TryParse(record.Trace, null, isRemote: true, out ActivityContext parent);
+        _ = ActivityContext.TryParse(held.Record.Trace, null, isRemote: true, out ActivityContext parent);
         return StoreTelemetry
             .Activities.StartActivity("loom.job", ActivityKind.Consumer, parent)
-            ?.SetTag("loom.job.queue", job.Held.Keys.Queue)
-            .SetTag("loom.job.id", job.Id)
-            .SetTag("loom.job.kind", record.Kind)
-            .SetTag("loom.job.attempt", record.Attempts);
+            ?.SetTag("loom.job.queue", held.Keys.Queue)
+            .SetTag("loom.job.id", held.Id)
+            .SetTag("loom.job.kind", held.Record.Kind)
+            .SetTag("loom.job.attempt", held.Record.Attempts);
     }
 }

@@ -19,5 +19,8 @@ internal static class JobEvents
     public static readonly EventId TimersRefused = new(3110, nameof(TimersRefused));
     public static readonly EventId JobHookFailed = new(3111, nameof(JobHookFailed));
     public static readonly EventId ScheduleNotPutBack = new(3112, nameof(ScheduleNotPutBack));
+    public static readonly EventId StepFailed = new(3113, nameof(StepFailed));
+    public static readonly EventId JobLeft = new(3114, nameof(JobLeft));
+    public static readonly EventId HandlerHangs = new(3115, nameof(HandlerHangs));
     public static readonly EventId SchedulePulledBack = new(3160, nameof(SchedulePulledBack));
 }

@@ -6,27 +6,34 @@ namespace Loom.Store;
 /// <param name="State">Where the job stands.</param>
 public sealed record JobInfo(string Queue, string Id, JobState State)
 {
-    private readonly ByItems<string> after = new([]);
     private readonly ByItems<JobFailure> failures = new([]);
 
-    /// <summary>What the payload is, and so which handler runs the job. Null: it has no kind.</summary>
+    /// <summary>What the payload is, and so which handler runs the job. Null: its record cannot be read.</summary>
     public string? Kind { get; init; }
+
+    /// <summary>See <see cref="JobOptions.OrderKey"/>. Null: it has none.</summary>
+    public string? OrderKey { get; init; }
 
     /// <summary>See <see cref="JobOptions.ConcurrencyKey"/>. Null: it has none.</summary>
     public string? ConcurrencyKey { get; init; }
 
-    /// <summary>The job has steps, and ends when they have. <see cref="LoomJobs.ListStepsAsync"/> gives them.</summary>
-    public bool IsGraph { get; init; }
+    /// <summary>The id of the job that has called this one. Null: it is no child.</summary>
+    public string? Parent => Jobs.JobKeys.ParentOf(Id);
 
-    /// <summary>For a step: the id of its graph. Null: the job is no step.</summary>
-    public string? Graph { get; init; }
+    /// <summary>The queue of <see cref="Parent"/>.</summary>
+    public string? ParentQueue { get; init; }
 
-    /// <summary>For a step: the names of the steps that it waits for.</summary>
-    public IReadOnlyList<string> After
-    {
-        get => after.Items;
-        init => after = new(value);
-    }
+    /// <summary>What its handler awaits, for people: <c>signal 'approve'</c>. Null: nothing, or only a worker.</summary>
+    public string? WaitsFor { get; init; }
+
+    /// <summary>Dead or Cancelled: the job goes no further, and ends so after its undo. In a dead job, that undo has failed.</summary>
+    public JobState? EndsAs { get; init; }
+
+    /// <summary>Steps of the job were undone, so a retry begins anew.</summary>
+    public bool IsUndone { get; init; }
+
+    /// <summary>When the job fails, unless it has ended. Null: never.</summary>
+    public DateTimeOffset? Deadline { get; init; }
 
     /// <summary>A higher priority goes first.</summary>
     public int Priority { get; init; }
@@ -43,7 +50,7 @@ public sealed record JobInfo(string Queue, string Id, JobState State)
     /// <summary>When the job was enqueued, by the caller's wall clock. For a scheduled job: when it fell due.</summary>
     public DateTimeOffset CreatedAt { get; init; }
 
-    /// <summary>No worker begins the job before this time. Null: it is due.</summary>
+    /// <summary>When the job goes on at the latest. Null: it is due, or waits only for children.</summary>
     public DateTimeOffset? DueAt { get; init; }
 
     /// <summary>When the job ended. Null: it has not.</summary>

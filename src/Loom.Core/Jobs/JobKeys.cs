@@ -1,126 +1,102 @@
 using System.Globalization;
 using System.Text;
 using Loom.Store.Model;
+using Loom.Store.Records;
 
 namespace Loom.Store.Jobs;
 
 /// <summary>
-/// The keys of one queue, all under <c>loom/jobs/QUEUE/</c> (docs/embed/jobs.md). Workers watch only <c>live/</c>, so
-/// payloads, progress, parked jobs and ended jobs cost them nothing.
+/// The keys of one queue, all under <c>loom/jobs/QUEUE/</c> (docs/embed/jobs.md). A job is one key, in the folder of its
+/// state. So a count needs no scan. Workers watch only <c>live/</c>.
 /// </summary>
 internal sealed class JobKeys
 {
     public const string Root = Backlog.Root;
 
-    /// <summary>Between the id of a job and the name of its step. Neither Base64 nor a usual path has it.</summary>
-    public const string StepSeparator = "/:";
+    /// <summary>Between the id of a job and the name of its child. Neither Base64 nor a usual path has it.</summary>
+    public const string ChildSeparator = "/:";
 
     private const int TimeDigits = 15;
     private const int LongestId = 512;
     private const int LongestName = 200;
 
-    // Two texts that are not valid UTF-16 must not become one key.
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+    private readonly string root;
 
     public JobKeys(string queue)
     {
         CheckName(queue, nameof(queue));
-        Queue = queue;
-        Live = new Family($"{Root}{queue}/live/");
-        Open = new Family(Root + queue + Backlog.Item);
-        Claim = new Family(Root + queue + Backlog.Claim);
-        Schedule = new Family($"{Root}{queue}/live/schedule/");
-        Payload = new Family($"{Root}{queue}/payload/");
-        Progress = new Family($"{Root}{queue}/progress/");
-        Ended = new Family($"{Root}{queue}/ended/");
-        Parked = new Family($"{Root}{queue}/parked/");
-        Timer = new Family($"{Root}{queue}/live/timer/");
-        Dead = new Family($"{Root}{queue}/state/dead/");
-        Cancelled = new Family($"{Root}{queue}/state/cancelled/");
-        DoneGraph = new Family($"{Root}{queue}/state/done/");
-        Declared = new Family($"{Root}{queue}/declared/");
-        Control = new Family($"{Root}{queue}/live/control/");
-        (Paused, Limit) = (Control["paused"], Control["limit"]);
+        (Queue, root) = (queue, Root + queue);
+        (Ready, Running) = (new(root + Backlog.Item), new(root + Backlog.Claim) { State = JobState.Running });
+        (Live, Parked) = (new(root + "/live/"), new(root + "/parked/"));
+        Done = new(root + "/done/") { State = JobState.Done };
+        Dead = new(root + "/dead/") { State = JobState.Dead };
+        Cancelled = new(root + "/cancelled/") { State = JobState.Cancelled };
     }
 
     public string Queue { get; }
 
     public Family Live { get; }
 
-    /// <summary>The record of a job that runs, or may run soon. A job has exactly one of this, parked and ended.</summary>
-    public Family Open { get; }
+    /// <summary>Jobs that wait for a worker, or soon will.</summary>
+    public Family Ready { get; }
 
-    /// <summary>Exists under its worker's lease while a job runs. Its create revision is the fence.</summary>
-    public Family Claim { get; }
+    /// <summary>The create revision of a job's key here is the fence of its claim.</summary>
+    public Family Running { get; }
 
-    public Family Schedule { get; }
-
-    public Family Payload { get; }
-
-    public Family Progress { get; }
-
-    public Family Ended { get; }
-
-    /// <summary>The record of a job that cannot run yet: one that is due much later, a graph, or a step that waits.</summary>
+    /// <summary>Jobs that wait for a time, a signal or a child. They cost the workers nothing.</summary>
     public Family Parked { get; }
 
-    /// <summary><c>TIME/ID</c>: from then on, a worker shall look at that job (J6).</summary>
-    public Family Timer { get; }
+    public Family Done { get; }
 
-    /// <summary>Empty keys beside ended records, so that a count needs no scan.</summary>
     public Family Dead { get; }
 
-    /// <inheritdoc cref="Dead"/>
     public Family Cancelled { get; }
 
-    /// <summary>Keeps the key of a graph that is done. Its record has no lease that would tell it from a dead one.</summary>
-    public Family DoneGraph { get; }
+    /// <summary>Children that are dead or cancelled. Their parent stands for them in lists and counts.</summary>
+    public Family FailedChild => field ??= new(root + "/failed-child/") { State = null };
+
+    /// <summary><c>TIME/ID</c>: from then on, a worker shall look at that job (J6).</summary>
+    public Family Timer => field ??= new(root + "/live/timer/");
+
+    /// <summary><c>ID</c>, a tab and the name of a child: a worker shall look at that job now (J6).</summary>
+    public Family Wake => field ??= new(root + "/live/wake/");
+
+    /// <summary>Each worker has one key, under its lease.</summary>
+    public Family Worker => field ??= new(root + "/live/worker/");
+
+    /// <summary>The order keys whose first job is parked (J8).</summary>
+    public Family Order => field ??= new(root + "/live/order/");
+
+    /// <summary><c>NUMBER/KEY</c>: a job with this concurrency key runs (J8).</summary>
+    public Family Slot => field ??= new(root + "/slot/");
+
+    public Family Control => field ??= new(root + "/live/control/");
+
+    public Family Schedule => field ??= new(root + "/live/schedule/");
 
     /// <summary>The hashes of the definitions that hosts have declared for a schedule.</summary>
-    public Family Declared { get; }
+    public Family Declared => field ??= new(root + "/declared/");
 
-    public Family Control { get; }
+    /// <summary>Null: the job is no child.</summary>
+    public static string? ParentOf(string id) =>
+        id.LastIndexOf(ChildSeparator, StringComparison.Ordinal) is >= 0 and var end ? id[..end] : null;
 
-    /// <summary>While this key exists, the store refuses every claim.</summary>
-    public byte[] Paused { get; }
+    /// <summary>Null: this is not the id of a worker as text.</summary>
+    public static long? WorkerOf(string? text) =>
+        long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long id) ? id : null;
 
-    /// <summary>The most claims at a time, in digits. Each claim writes it again (J8).</summary>
-    public byte[] Limit { get; }
-
-    /// <summary>The id of the graph that a step belongs to.</summary>
-    public static string GraphOf(string step) => step.Split(StepSeparator, 2)[0];
-
-    /// <summary>The id of a step that was added together with this one.</summary>
-    public static string SiblingOf(string step, string name) =>
-        step[..(step.LastIndexOf(StepSeparator, StringComparison.Ordinal) + StepSeparator.Length)] + name;
-
-    /// <summary>An id that a caller chooses must not look like that of a step.</summary>
+    /// <summary>An id that a caller chooses must not look like that of a child.</summary>
     public static void CheckNewId(string id, string parameter)
     {
         CheckId(id, parameter);
-        if (id.Contains(StepSeparator, StringComparison.Ordinal))
+        if (id.Contains(ChildSeparator, StringComparison.Ordinal))
         {
             throw new ArgumentException(
-                $"The key of a job and the name of a step must not contain '{StepSeparator}', which marks a step. Nothing was written.",
+                $"A key or the name of a step must not contain '{ChildSeparator}', which marks a child. Nothing was written.",
                 parameter
             );
         }
     }
-
-    /// <summary>Timers count whole milliseconds, and never fire early.</summary>
-    public byte[] TimerAt(DateTimeOffset time, string id)
-    {
-        long milliseconds = (time.UtcTicks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond;
-        return Timer[string.Create(CultureInfo.InvariantCulture, $"{milliseconds:D15}/{id}")];
-    }
-
-    /// <summary>Null: no queue wrote this key as a timer.</summary>
-    public (DateTimeOffset Time, string Id)? TimerOf(ReadOnlyMemory<byte> key) =>
-        Timer.IdOf(key) is { Length: > TimeDigits + 1 } text
-        && long.TryParse(text.AsSpan(0, TimeDigits), NumberStyles.None, CultureInfo.InvariantCulture, out long time)
-        && time <= DateTimeOffset.MaxValue.UtcTicks / TimeSpan.TicksPerMillisecond
-            ? (new DateTimeOffset(time * TimeSpan.TicksPerMillisecond, TimeSpan.Zero), text[(TimeDigits + 1)..])
-            : null;
 
     public static void CheckId(string id, string parameter)
     {
@@ -128,10 +104,12 @@ internal sealed class JobKeys
         if (id.Length is 0 or > LongestId || id.Any(char.IsControl))
         {
             throw new ArgumentException(
-                $"A job's id must have 1 to {LongestId} characters, and no control character. Nothing was written.",
+                $"An id, a key or the name of a step must have 1 to {LongestId} characters, and no control character. Nothing was written.",
                 parameter
             );
         }
+
+        _ = KeyText.Strict.GetByteCount(id);
     }
 
     public static void CheckName(string name, string parameter)
@@ -149,10 +127,52 @@ internal sealed class JobKeys
     public static bool IsName(string name) =>
         name.Length is > 0 and <= LongestName && !name.Any(c => c == '/' || char.IsControl(c));
 
+    /// <summary>One of these has the job.</summary>
+    public Family[] FoldersOf(string id) =>
+        ParentOf(id) is null
+            ? [Ready, Running, Parked, Done, Dead, Cancelled]
+            : [Ready, Running, Parked, Done, FailedChild];
+
+    public Family[] FoldersOf(JobState? state) =>
+        Array.FindAll([Ready, Running, Parked, Done, Dead, Cancelled], one => state is null || one.State == state);
+
+    /// <summary>
+    /// Where a job keeps a large payload, its progress and its steps. A later job with the same id has another place.
+    /// That of a child lies within that of its parent, so it stays for an undo, and goes with the parent.
+    /// </summary>
+    public Family DataOf(JobRecord job) =>
+        new($"{job.ParentData ?? $"{root}/data/{job.CreatedAt.UtcTicks:x}-"}{job.Nonce:x}/");
+
+    public Family StepsOf(JobRecord job) => new(DataOf(job).Text("steps/"));
+
+    public byte[] WorkerKey(long worker) => Worker[$"{worker:x}"];
+
+    public byte[] SlotOf(JobRecord job) => Slot[$"{job.Slot:x}/{job.ConcurrencyKey}"];
+
+    public KeyRange WakesOf(string id) => KeyRange.Prefix(Wake[id + '\t']);
+
+    /// <summary>Timers count whole milliseconds, and never fire early.</summary>
+    public byte[] TimerAt(DateTimeOffset time, string id)
+    {
+        long milliseconds = (time.UtcTicks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond;
+        return Timer[string.Create(CultureInfo.InvariantCulture, $"{milliseconds:D15}/{id}")];
+    }
+
+    /// <summary>Null: no queue wrote this key as a timer.</summary>
+    public (DateTimeOffset Time, string Id)? TimerOf(ReadOnlyMemory<byte> key) =>
+        Timer.IdOf(key) is { Length: > TimeDigits + 1 } text
+        && long.TryParse(text.AsSpan(0, TimeDigits), NumberStyles.None, CultureInfo.InvariantCulture, out long time)
+        && time <= DateTimeOffset.MaxValue.UtcTicks / TimeSpan.TicksPerMillisecond
+            ? (new DateTimeOffset(time * TimeSpan.TicksPerMillisecond, TimeSpan.Zero), text[(TimeDigits + 1)..])
+            : null;
+
     /// <summary>The keys with one prefix, each ending in an id.</summary>
     internal sealed class Family(string text)
     {
-        private readonly byte[] prefix = Strict.GetBytes(text);
+        private readonly byte[] prefix = KeyText.Bytes(text);
+
+        /// <summary>Of the jobs in this folder. Null: their records say it.</summary>
+        public JobState? State { get; init; } = JobState.Waiting;
 
         public KeyRange All => KeyRange.Prefix(prefix);
 
@@ -160,9 +180,9 @@ internal sealed class JobKeys
         {
             get
             {
-                byte[] key = new byte[prefix.Length + Strict.GetByteCount(id)];
+                byte[] key = new byte[prefix.Length + KeyText.Strict.GetByteCount(id)];
                 prefix.CopyTo(key, 0);
-                Strict.GetBytes(id, key.AsSpan(prefix.Length));
+                KeyText.Strict.GetBytes(id, key.AsSpan(prefix.Length));
                 return key;
             }
         }
@@ -172,11 +192,8 @@ internal sealed class JobKeys
         /// <summary>Null: the key is not of this family, or no id leads to it.</summary>
         public string? IdOf(ReadOnlyMemory<byte> key) =>
             Has(key) && System.Text.Unicode.Utf8.IsValid(key.Span[prefix.Length..])
-                ? Strict.GetString(key.Span[prefix.Length..])
+                ? Encoding.UTF8.GetString(key.Span[prefix.Length..])
                 : null;
-
-        /// <summary>The keys of the steps of a job, and of the steps that those have added.</summary>
-        public KeyRange StepsOf(string id) => KeyRange.Prefix(this[id + StepSeparator]);
 
         public string Text(string id) => text + id;
 

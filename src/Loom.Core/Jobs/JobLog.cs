@@ -15,6 +15,43 @@ internal static class JobLog
             queue
         );
 
+    public static void StepFailed(
+        this ILogger log,
+        Exception failure,
+        int attempt,
+        string what,
+        string step,
+        string job,
+        string queue
+    ) =>
+        log.LogWarning(
+            JobEvents.StepFailed,
+            failure,
+            "Attempt {Attempt} of the {What} {Step} of the job {Job} in {Queue} failed.",
+            attempt,
+            what,
+            step,
+            job,
+            queue
+        );
+
+    public static void JobLeft(this ILogger log, string job, string queue, string message) =>
+        log.LogWarning(
+            JobEvents.JobLeft,
+            "This worker leaves the job {Job} in {Queue} to another version of the application: {Message}",
+            job,
+            queue,
+            message
+        );
+
+    public static void HandlerHangs(this ILogger log, string job, string queue) =>
+        log.LogWarning(
+            JobEvents.HandlerHangs,
+            "The handler of the job {Job} in {Queue} ignores its token. The job keeps its place until the handler returns, or this process ends.",
+            job,
+            queue
+        );
+
     public static void JobIsDead(this ILogger log, string job, string queue, int attempts, string? error) =>
         log.LogError(
             JobEvents.JobIsDead,
@@ -87,7 +124,7 @@ internal static class JobLog
     public static void TimersRefused(this ILogger log, string queue, string message) =>
         log.LogWarning(
             JobEvents.TimersRefused,
-            "This worker cannot release delayed jobs and steps of {Queue}, and keeps trying: {Message}",
+            "This worker cannot wake, take over or forget jobs of {Queue}, and keeps trying: {Message}",
             queue,
             message
         );

@@ -7,6 +7,10 @@ namespace Loom.Store.Jobs;
 internal sealed class JobReads(TransactionRunner run, JobKeys keys)
 {
     private const int PageSize = 500;
+    private const int PageBytes = 16 << 20;
+
+    public static TransactionRunner RunnerOf(ILoomStore store, ReadConsistency? consistency) =>
+        (transaction, token) => store.TransactAsync(transaction, consistency, token);
 
     public static KeyValue? PairOf(OperationResult result) =>
         result is RangeResult { Pairs: [KeyValue pair] } ? pair : null;
@@ -54,111 +58,117 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         CancellationToken token
     )
     {
-        Operation[] reads = [keys.Open.Get(id), keys.Claim.Get(id), keys.Parked.Get(id), keys.Ended.Get(id), .. more];
-        TransactionResult read = await run(new Transaction([], reads, []), token).ConfigureAwait(false);
-        StoredJob? job =
-            PairOf(read.Results[0]) is { } open ? StoredJob.Open(id, open, PairOf(read.Results[1]) is not null)
-            : PairOf(read.Results[2]) is { } parked ? StoredJob.Parked(id, parked)
-            : PairOf(read.Results[3]) is { } ended ? StoredJob.Ended(id, ended)
-            : null;
-        return (job, [.. read.Results.Skip(4)], read.Revision);
-    }
-
-    /// <summary>A job and its steps at one revision.</summary>
-    public async ValueTask<(StoredJob? Job, List<StoredJob> Steps)> GraphAsync(string id, CancellationToken token)
-    {
-        Operation[] counts =
-        [
-            .. ((JobKeys.Family[])[keys.Open, keys.Parked, keys.Ended, keys.Claim]).Select(one =>
-                Count(one.StepsOf(id))
-            ),
-        ];
-        (StoredJob? job, OperationResult[] counted, Revision revision) = await JobAsync(id, counts, token)
-            .ConfigureAwait(false);
-        List<StoredJob> steps = [];
-        if (counted.Any(one => ((RangeResult)one).Count > 0))
+        RangeOperation[] own = Array.ConvertAll(keys.FoldersOf(id), folder => folder.Get(id));
+        TransactionResult read;
+        try
         {
-            await foreach (
-                StoredJob step in JobsAsync(null, one => one.StepsOf(id), revision.Number, token).ConfigureAwait(false)
-            )
-            {
-                steps.Add(step);
-            }
+            read = await run(new([], [.. own, .. more], []), token).ConfigureAwait(false);
+        }
+        catch (LoomException lost) when (lost.Code == LoomErrorCode.Corruption)
+        {
+            own = Array.ConvertAll(own, one => new RangeOperation(one.Query with { KeysOnly = true }));
+            read = await run(new([], [.. own, .. more], []), token).ConfigureAwait(false);
         }
 
-        return (job, steps);
+        return (StoredJob.Of(keys, id, read.Results.Select(PairOf)), [.. read.Results.Skip(own.Length)], read.Revision);
     }
 
-    /// <summary>At one revision: the jobs that may run, then the parked ones, then those that have ended.</summary>
-    /// <param name="state">Null: all.</param>
-    /// <param name="rangeOf">Which keys of a family to read.</param>
-    /// <param name="revision">0: the newest.</param>
+    /// <summary>Adds the entries of a job's journal that are newer than those known.</summary>
+    public async ValueTask StepsAsync(JobRecord job, StepEntries entries, CancellationToken token)
+    {
+        JobKeys.Family steps = keys.StepsOf(job);
+        RangeQuery newer = new(steps.All) { MinModRevision = new(entries.Revision == 0 ? 0 : entries.Revision + 1) };
+        (List<KeyValue> pairs, long revision) = ([], 0);
+        await foreach (RangeResult page in PagesAsync(newer, token).ConfigureAwait(false))
+        {
+            revision = revision == 0 ? page.Revision.Number : revision;
+            pairs.AddRange(page.Pairs);
+        }
+
+        entries.Add(steps, pairs, revision);
+    }
+
+    /// <summary>The jobs that match, all at one revision.</summary>
+    /// <param name="filter">Which jobs.</param>
+    /// <param name="newestFirst">By their last change. False: by state and id, which costs less.</param>
     /// <param name="token">Stops the reading.</param>
     public async IAsyncEnumerable<StoredJob> JobsAsync(
-        JobState? state,
-        Func<JobKeys.Family, KeyRange> rangeOf,
-        long revision,
+        JobFilter filter,
+        bool newestFirst,
         [EnumeratorCancellation] CancellationToken token
     )
     {
-        JobKeys.Family[] families = state switch
+        JobKeys.Family[] folders = keys.FoldersOf(filter.State);
+        KeyRange[] ranges = Array.ConvertAll(folders, folder => KeyRange.Prefix(folder[filter.IdPrefix ?? ""]));
+        RangeQuery any = new(ranges[0])
         {
-            null => [keys.Open, keys.Parked, keys.Ended],
-            JobState.Waiting or JobState.Running => [keys.Open, keys.Parked],
-            _ => [keys.Ended],
+            Limit = 1,
+            KeysOnly = true,
+            SkipsCount = true,
         };
-        KeyRange[] all = [rangeOf(keys.Claim), .. families.Select(rangeOf)];
-        foreach (JobKeys.Family family in families)
+        Revision revision = (await RangeAsync(run, any, token, ranges).ConfigureAwait(false)).Revision;
+
+        // An enumerator that is left behind holds nothing.
+        PriorityQueue<(JobKeys.Family Folder, IAsyncEnumerator<KeyValue> Pairs), long> heads = new();
+        foreach ((JobKeys.Family folder, KeyRange range) in folders.Zip(ranges))
         {
-            await foreach (RangeResult page in PagesAsync(rangeOf(family), revision, token, all).ConfigureAwait(false))
+            RangeQuery query = new(range) { Revision = revision };
+            IAsyncEnumerable<KeyValue> pairs = newestFirst ? NewestAsync(query, token) : PairsAsync(query, token);
+            await AdvanceAsync(folder, pairs.GetAsyncEnumerator(token)).ConfigureAwait(false);
+        }
+
+        while (heads.TryDequeue(out (JobKeys.Family Folder, IAsyncEnumerator<KeyValue> Pairs) head, out _))
+        {
+            if (
+                head.Folder.IdOf(head.Pairs.Current.Key) is { } id
+                && StoredJob.Of(keys, head.Folder, id, head.Pairs.Current) is var job
+                && filter.Matches(job.Record)
+            )
             {
-                revision = revision == 0 ? page.Revision.Number : revision;
-                HashSet<string?> claimed = await ClaimedAsync(page.Pairs, revision, token).ConfigureAwait(false);
-                foreach (KeyValue pair in page.Pairs)
-                {
-                    StoredJob? job =
-                        family.IdOf(pair.Key) is not { } id ? null
-                        : family == keys.Open ? StoredJob.Open(id, pair, claimed.Contains(id))
-                        : family == keys.Parked ? StoredJob.Parked(id, pair)
-                        : StoredJob.Ended(id, pair);
-                    if (job is not null && (state is null || state == job.State))
-                    {
-                        yield return job;
-                    }
-                }
+                yield return job;
+            }
+
+            await AdvanceAsync(head.Folder, head.Pairs).ConfigureAwait(false);
+        }
+
+        async ValueTask AdvanceAsync(JobKeys.Family folder, IAsyncEnumerator<KeyValue> pairs)
+        {
+            if (await pairs.MoveNextAsync().ConfigureAwait(false))
+            {
+                heads.Enqueue((folder, pairs), -pairs.Current.ModRevision.Number);
             }
         }
     }
 
-    /// <summary>A range in pages, all at the given revision or at that of the first page. There is at least one.</summary>
-    /// <param name="range">The keys of all pages.</param>
-    /// <param name="revision">0: the newest.</param>
+    public IAsyncEnumerable<KeyValue> PairsAsync(RangeQuery query, CancellationToken token) =>
+        PagesAsync(query, token).SelectMany(page => page.Pairs);
+
+    /// <summary>A range in pages, all at the query's revision or at that of the first page. There is at least one.</summary>
+    /// <param name="query">In the order of the keys.</param>
     /// <param name="token">Stops the reading.</param>
     /// <param name="later">Other keys that the caller reads at the revision of the first page.</param>
     public async IAsyncEnumerable<RangeResult> PagesAsync(
-        KeyRange range,
-        long revision,
+        RangeQuery query,
         [EnumeratorCancellation] CancellationToken token,
         params KeyRange[] later
     )
     {
         while (true)
         {
-            RangeResult page = await RangeAsync(
-                    run,
-                    new RangeQuery(range) { Limit = PageSize, Revision = new Revision(revision) },
-                    token,
-                    revision == 0 ? later : []
-                )
+            RangeResult page = await PageAsync(query with { Limit = PageSize, SkipsCount = true }, later, token)
                 .ConfigureAwait(false);
             yield return page;
-            if (!page.More)
+            if (!page.More || page.Pairs.Count == 0)
             {
                 yield break;
             }
 
-            revision = revision == 0 ? page.Revision.Number : revision;
-            range = range with { Start = After(page.Pairs[^1].Key) };
+            later = [];
+            query = query with
+            {
+                Range = query.Range with { Start = After(page.Pairs[^1].Key) },
+                Revision = query.Revision.Number == 0 ? page.Revision : query.Revision,
+            };
         }
     }
 
@@ -171,30 +181,66 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     {
         // The second branch never runs. But a read by a lease also waits for the writes to its keys (G7).
         Operation[] awaited = [.. later.Select(Count)];
-        TransactionResult read = await run(new Transaction([], [new RangeOperation(query)], awaited), token)
-            .ConfigureAwait(false);
+        Transaction whole = new([], [new RangeOperation(query)], awaited)
+        {
+            MaxBytes = query.Limit > 1 ? PageBytes : 0,
+        };
+        TransactionResult read = await run(whole, token).ConfigureAwait(false);
         return (RangeResult)read.Results[0] with { Revision = read.Revision };
     }
 
-    private async ValueTask<HashSet<string?>> ClaimedAsync(
-        IReadOnlyList<KeyValue> open,
-        long revision,
-        CancellationToken token
+    /// <summary>The store sorts all keys of the range for each page, so the pages grow.</summary>
+    private async IAsyncEnumerable<KeyValue> NewestAsync(
+        RangeQuery query,
+        [EnumeratorCancellation] CancellationToken token
     )
     {
-        string[] ids = [.. open.Select(pair => keys.Open.IdOf(pair.Key)).OfType<string>()];
-        if (ids.Length == 0)
+        RangeQuery sorted = query with { SortTarget = SortTarget.Mod, SortOrder = SortOrder.Descend, Limit = 128 };
+        while (true)
         {
-            return [];
-        }
+            RangeResult page = await PageAsync(sorted, [], token).ConfigureAwait(false);
 
-        KeyRange range = new(keys.Claim[ids[0]], After(keys.Claim[ids[^1]]));
-        RangeResult claims = await RangeAsync(
-                run,
-                new RangeQuery(range) { KeysOnly = true, Revision = new Revision(revision) },
-                token
-            )
-            .ConfigureAwait(false);
-        return [.. claims.Pairs.Select(pair => keys.Claim.IdOf(pair.Key))];
+            // The page may have only a part of its last revision.
+            Revision cut = page.More ? page.Pairs[^1].ModRevision : default;
+            foreach (KeyValue pair in page.Pairs.TakeWhile(pair => pair.ModRevision != cut))
+            {
+                yield return pair;
+            }
+
+            if (!page.More)
+            {
+                yield break;
+            }
+
+            RangeQuery rest = query with { MinModRevision = cut, MaxModRevision = cut };
+            await foreach (KeyValue pair in PairsAsync(rest, token).ConfigureAwait(false))
+            {
+                yield return pair;
+            }
+
+            sorted = sorted with { MaxModRevision = new(cut.Number - 1), Limit = Math.Min(sorted.Limit * 4, 32_768) };
+        }
+    }
+
+    /// <summary>A page of large values shrinks. A value that is lost (S9) comes empty, so that it stops no other job.</summary>
+    private async ValueTask<RangeResult> PageAsync(RangeQuery query, KeyRange[] later, CancellationToken token)
+    {
+        while (true)
+        {
+            try
+            {
+                return await RangeAsync(run, query, token, later).ConfigureAwait(false);
+            }
+            catch (LoomException refusal)
+                when (!query.KeysOnly
+                    && (
+                        refusal.Code == LoomErrorCode.Corruption
+                        || (query.Limit > 1 && SharedEntries.IsTooLarge(refusal))
+                    )
+                )
+            {
+                query = query.Limit > 1 ? query with { Limit = query.Limit / 2 } : query with { KeysOnly = true };
+            }
+        }
     }
 }

@@ -2,204 +2,222 @@ using System.Text.Json;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>
-/// A job's state as the store keeps it: JSON, so that <c>etcdctl get</c> shows it. The methods are all the ways in which
-/// it changes.
-/// </summary>
-internal sealed record JobRecord
+/// <summary>A job as the store keeps it. Only its reader sets a property in place.</summary>
+internal sealed partial record JobRecord
 {
     public static readonly TimeSpan LongestWait = TimeSpan.FromDays(36_500);
-    private const int LongestError = 2_000;
 
-    // Each claim writes the whole record again, and each worker keeps it in memory.
-    private const int FailuresKept = 10;
-    private const int LongestInFailure = 200;
+    /// <summary>The due time of a job that only a signal or a child can wake.</summary>
+    public static readonly DateTimeOffset Never = DateTimeOffset.MaxValue;
 
-    // A worker that dies once says nothing about its jobs (J4).
-    private const int DeathsBeforeAlone = 2;
-    private const int DeathsBeforeDead = 4;
+    public JobState State { get; set; }
 
-    /// <summary>Running without a claim key means that the worker's lease has ended.</summary>
-    public JobState State { get; init; }
+    /// <summary>Null: the record cannot be read.</summary>
+    public string? Kind { get; set; }
 
-    public int Priority { get; init; }
+    /// <summary>Tells this job from an earlier or a later one with the same id.</summary>
+    public long Nonce { get; set; }
 
-    public int Attempts { get; init; }
+    /// <summary>Empty if it is too large to be written with each claim, and when the job is done.</summary>
+    public ReadOnlyMemory<byte> Payload { get; set; }
 
-    public int MaxAttempts { get; init; }
+    public ReadOnlyMemory<byte> Result { get; set; }
 
-    public int Takeovers { get; init; }
+    public DateTimeOffset CreatedAt { get; set; }
 
-    /// <summary>The attempts in a row that ended with their worker's lease. One that has just ended so is not counted yet.</summary>
-    public int Deaths { get; init; }
+    public DateTimeOffset? DueAt { get; set; }
 
-    public DateTimeOffset CreatedAt { get; init; }
+    /// <summary>Since when a job that has waited is due. Only for metrics: it is due on every clock.</summary>
+    public DateTimeOffset? WokenAt { get; set; }
 
-    public DateTimeOffset? DueAt { get; init; }
+    public DateTimeOffset? EndedAt { get; set; }
 
-    public DateTimeOffset? EndedAt { get; init; }
+    /// <summary>When a timer forgets a job that has ended. Null: it has a lease, or no worker has set the time yet.</summary>
+    public DateTimeOffset? ExpiresAt { get; set; }
 
-    /// <summary>The time of the timer that forgets a job which has ended. Null: it has a lease, or no worker has set it yet.</summary>
-    public DateTimeOffset? ExpiresAt { get; init; }
+    /// <summary>The revision at which the job first became ready, which is its age. 0: it has not, or just now.</summary>
+    public long Turn { get; set; }
 
-    public string? Worker { get; init; }
+    /// <summary>Orders the jobs of one turn.</summary>
+    public long Sequence { get; set; }
 
-    public string? Error { get; init; }
+    public int Priority { get; set; }
 
-    /// <summary>Null: no attempt has failed.</summary>
-    public IReadOnlyList<JobFailure>? Failures { get; init; }
+    public int Attempts { get; set; }
 
-    /// <summary>The claim that completed the job. By it a worker that got no response recognises its own write.</summary>
-    public long Claim { get; init; }
+    public int MaxAttempts { get; set; }
 
-    public string? Kind { get; init; }
+    public int Takeovers { get; set; }
 
-    public TimeSpan? Timeout { get; init; }
+    /// <summary>How often the job was retried. A step or an undo that failed in an earlier round runs again.</summary>
+    public int Round { get; set; }
 
-    public string? ConcurrencyKey { get; init; }
+    /// <summary>How often the job has begun anew after an undo.</summary>
+    public int Restarts { get; set; }
 
-    public int ConcurrencyLimit { get; init; }
+    public string? Worker { get; set; }
 
-    /// <summary>Orders the jobs of one concurrency key that one transaction has enqueued.</summary>
-    public long Sequence { get; init; }
+    public long WorkerId { get; set; }
+
+    /// <summary>The claim that ended last by its own write. By it a worker that got no response recognises that write.</summary>
+    public long Claim { get; set; }
+
+    /// <summary>The ids of the workers that have died with this job since its last progress, with spaces between (J4).</summary>
+    public string? Suspects { get; set; }
+
+    public string? Error { get; set; }
+
+    public string? UndoError { get; set; }
+
+    /// <summary>As JSON.</summary>
+    public ReadOnlyMemory<byte> Failures { get; set; }
+
+    public TimeSpan? Timeout { get; set; }
+
+    /// <summary>A retry counts it anew.</summary>
+    public TimeSpan? Deadline { get; set; }
+
+    public DateTimeOffset? DeadlineAt { get; set; }
+
+    public string? OrderKey { get; set; }
+
+    public string? ConcurrencyKey { get; set; }
+
+    public int ConcurrencyLimit { get; set; }
+
+    /// <summary>The place that a running job has within the limit of its concurrency key.</summary>
+    public int Slot { get; set; }
 
     /// <summary>The W3C <c>traceparent</c> of the enqueue.</summary>
-    public string? Trace { get; init; }
+    public string? Trace { get; set; }
 
-    /// <summary>No handler runs this job any more. It stays parked until its steps have ended (J7).</summary>
-    public bool IsGraph { get; init; }
+    /// <summary>Not null: the handler has left to wait for this, and its next run is the same attempt.</summary>
+    public string? WaitsFor { get; set; }
 
-    public bool IsStep { get; init; }
+    /// <summary>How long a handler that seems to wait stays in its worker. It was once left too early (J12).</summary>
+    public TimeSpan? Linger { get; set; }
 
-    /// <summary>The names of the steps that this step waits for.</summary>
-    public IReadOnlyList<string>? After { get; init; }
+    /// <summary>Not null: the job goes no further. It ends so when its steps are undone (J13).</summary>
+    public JobState? EndsAs { get; set; }
 
-    /// <summary>Of a step: it counts from the end of the steps that it waits for.</summary>
-    public TimeSpan Delay { get; init; }
+    /// <summary>A finished step has an undo that has not succeeded.</summary>
+    public bool HasUndo { get; set; }
 
-    /// <summary>
-    /// Of a released step: the revision from which its age counts, which is its graph's. So a backlog of graphs ends one
-    /// by one, and does not fill the quota with graphs that are half done (J5).
-    /// </summary>
-    public long Turn { get; init; }
+    public bool IsUndone { get; set; }
 
-    /// <summary>This step runs only when its graph has failed.</summary>
-    public bool RunsOnFailure { get; init; }
+    /// <summary>The payload has a key of its own.</summary>
+    public bool HasPayload { get; set; }
 
-    /// <summary>How often the graph was retried. A step that failed in an earlier round runs again.</summary>
-    public int Round { get; init; }
+    public bool HasProgress { get; set; }
 
-    public bool HasAttemptsLeft => Attempts < MaxAttempts;
+    /// <summary>The handler has recorded a step. While the job runs, only its worker knows.</summary>
+    public bool HasSteps { get; set; }
 
-    /// <summary>The job may be what kills its workers, so no other job shall run beside it.</summary>
-    public bool RunsAlone => Deaths >= DeathsBeforeAlone;
+    /// <summary>The job's data may have signals, or what is left of the children of an earlier start.</summary>
+    public bool HasJournal { get; set; }
 
-    /// <summary>Its workers have also died while it ran alone.</summary>
-    public bool KillsWorkers => Deaths >= DeathsBeforeDead;
+    public string? ParentQueue { get; set; }
 
-    /// <summary>Bytes that no queue wrote read as a job without attempts, which a worker puts aside.</summary>
-    public static JobRecord Read(ReadOnlyMemory<byte> bytes)
-    {
-        try
+    /// <summary>The prefix of the parent's data. Null: the job is no child.</summary>
+    public string? ParentData { get; set; }
+
+    /// <summary>The record of the job that takes this one's place when it has ended.</summary>
+    public ReadOnlyMemory<byte> Next { get; set; }
+
+    /// <summary>Bytes that no queue wrote, or that a disk has lost, read as a job that a worker puts aside.</summary>
+    public static JobRecord Read(ReadOnlyMemory<byte> bytes) =>
+        Fields.Read<JobRecord>(bytes, Layout)
+        ?? new()
         {
-            if (JsonSerializer.Deserialize(bytes.Span, JobJson.Default.JobRecord) is { } record)
-            {
-                return record;
-            }
-        }
-        catch (JsonException) { }
-
-        return new JobRecord { Error = "The job's record cannot be read: another program wrote its key." };
-    }
-
-    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, JobJson.Default.JobRecord);
-
-    public JobRecord Begun(string worker) =>
-        this with
-        {
-            State = JobState.Running,
-            Attempts = Attempts + 1,
-            DueAt = null,
-            Worker = worker,
+            EndsAs = JobState.Dead,
+            Error = "The job's record cannot be read. Another program wrote its key, or its value is lost.",
         };
 
-    /// <summary>The worker of the last attempt has died.</summary>
-    public JobRecord Orphaned(DateTimeOffset now) =>
-        this with
+    public byte[] ToBytes() => Fields.Write(this, Layout);
+
+    public JobInfo ToInfo(string queue, string id) =>
+        new(queue, id, State)
         {
-            State = JobState.Waiting,
-            Deaths = Deaths + 1,
-            Failures = FailuresWith("The worker died, or lost its lease.", now),
-        };
-
-    /// <summary>The worker has reported this, so the row of deaths ends.</summary>
-    public JobRecord AttemptFailed(string error, DateTimeOffset now) =>
-        Failed(error) with
-        {
-            Deaths = 0,
-            Failures = FailuresWith(error, now),
-        };
-
-    public JobRecord TakenOver() => this with { Takeovers = Takeovers + 1 };
-
-    /// <summary>The attempt does not count.</summary>
-    public JobRecord GivenBack() => this with { State = JobState.Waiting, Attempts = Attempts - 1 };
-
-    public JobRecord WaitingUntil(DateTimeOffset? due) => this with { State = JobState.Waiting, DueAt = due };
-
-    public JobRecord Failed(string error) => this with { Error = Cut(error, LongestError) };
-
-    public JobRecord Ended(JobState state, DateTimeOffset now) =>
-        this with
-        {
-            State = state,
-            DueAt = null,
-            EndedAt = now,
-        };
-
-    public JobRecord Revived() =>
-        this with
-        {
-            State = JobState.Waiting,
-            Attempts = 0,
-            Deaths = 0,
-            MaxAttempts = Math.Max(1, MaxAttempts),
-            EndedAt = null,
-            ExpiresAt = null,
-        };
-
-    public JobInfo ToInfo(string queue, string id, JobState state) =>
-        new(queue, id, state)
-        {
+            Kind = Kind,
+            OrderKey = OrderKey,
+            ConcurrencyKey = ConcurrencyKey,
+            ParentQueue = ParentQueue,
             Priority = Priority,
             Attempts = Attempts,
             MaxAttempts = MaxAttempts,
             Takeovers = Takeovers,
             CreatedAt = CreatedAt,
-            DueAt = DueAt,
+            DueAt = DueAt == Never ? null : DueAt,
+            Deadline = DeadlineAt,
             EndedAt = EndedAt,
+            WaitsFor = DueAt is null ? null : WaitsFor,
+            EndsAs = EndsAs,
+            IsUndone = IsUndone,
             Worker = Worker,
-            Error = Error,
-            Kind = Kind,
-            ConcurrencyKey = ConcurrencyKey,
-            Graph = IsStep ? JobKeys.GraphOf(id) : null,
-            IsGraph = IsGraph,
-            After = After ?? [],
-            Failures = Failures is null ? [] : [.. LastFailures(FailuresKept)],
+            Error = UndoError is null ? Error : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}",
+            Failures = ReadFailures(),
         };
 
-    private static string Cut(string text, int most) => text.Length <= most ? text : text[..most];
+    private static void Layout(ref Fields fields, JobRecord job)
+    {
+        job.State = (JobState)fields.Of((int)job.State);
+        job.Kind = fields.Of(job.Kind);
+        job.Nonce = fields.Of(job.Nonce);
+        job.Payload = fields.Of(job.Payload);
+        job.Result = fields.Of(job.Result);
+        job.CreatedAt = fields.Of(job.CreatedAt) ?? default;
+        job.DueAt = fields.Of(job.DueAt);
+        job.WokenAt = fields.Of(job.WokenAt);
+        job.EndedAt = fields.Of(job.EndedAt);
+        job.ExpiresAt = fields.Of(job.ExpiresAt);
+        job.Turn = fields.Of(job.Turn);
+        job.Sequence = fields.Of(job.Sequence);
+        job.Priority = fields.Of(job.Priority);
+        job.Attempts = fields.Of(job.Attempts);
+        job.MaxAttempts = fields.Of(job.MaxAttempts);
+        job.Takeovers = fields.Of(job.Takeovers);
+        job.Round = fields.Of(job.Round);
+        job.Restarts = fields.Of(job.Restarts);
+        job.Worker = fields.Of(job.Worker);
+        job.WorkerId = fields.Of(job.WorkerId);
+        job.Claim = fields.Of(job.Claim);
+        job.Suspects = fields.Of(job.Suspects);
+        job.Error = fields.Of(job.Error);
+        job.UndoError = fields.Of(job.UndoError);
+        job.Failures = fields.Of(job.Failures);
+        job.Timeout = fields.Of(job.Timeout);
+        job.Deadline = fields.Of(job.Deadline);
+        job.DeadlineAt = fields.Of(job.DeadlineAt);
+        job.OrderKey = fields.Of(job.OrderKey);
+        job.ConcurrencyKey = fields.Of(job.ConcurrencyKey);
+        job.ConcurrencyLimit = fields.Of(job.ConcurrencyLimit);
+        job.Slot = fields.Of(job.Slot);
+        job.Trace = fields.Of(job.Trace);
+        job.WaitsFor = fields.Of(job.WaitsFor);
+        job.Linger = fields.Of(job.Linger);
+        job.EndsAs = fields.Of((int)(job.EndsAs ?? 0)) is not 0 and var end ? (JobState)end : null;
+        job.HasUndo = fields.Of(job.HasUndo);
+        job.IsUndone = fields.Of(job.IsUndone);
+        job.HasPayload = fields.Of(job.HasPayload);
+        job.HasProgress = fields.Of(job.HasProgress);
+        job.HasSteps = fields.Of(job.HasSteps);
+        job.HasJournal = fields.Of(job.HasJournal);
+        job.ParentQueue = fields.Of(job.ParentQueue);
+        job.ParentData = fields.Of(job.ParentData);
+        job.Next = fields.Of(job.Next);
+    }
 
-    private static string FirstLine(string? text) =>
-        Cut((text ?? "").TrimStart(), LongestInFailure).Split('\r', '\n')[0];
-
-    private JobFailure[] FailuresWith(string error, DateTimeOffset now) =>
-        [.. LastFailures(FailuresKept - 1), new(Attempts, now, FirstLine(Worker), FirstLine(error))];
-
-    /// <summary>Another program may have written the record, with nulls and without bounds.</summary>
-    private IEnumerable<JobFailure> LastFailures(int count) =>
-        (Failures ?? [])
-            .OfType<JobFailure>()
-            .TakeLast(count)
-            .Select(one => one with { Worker = FirstLine(one.Worker), Error = FirstLine(one.Error) });
+    private JobFailure[] ReadFailures()
+    {
+        try
+        {
+            return Failures.IsEmpty
+                ? []
+                : JsonSerializer.Deserialize(Failures.Span, JobJson.Default.JobFailureArray) ?? [];
+        }
+        catch (JsonException)
+        {
+            return [];
+        }
+    }
 }

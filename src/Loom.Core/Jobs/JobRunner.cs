@@ -3,9 +3,9 @@ using DotNext.Threading;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>Runs a handler for each job that a worker claims, and ends the job as the handler ended.</summary>
+/// <summary>Runs a handler for each job that a worker claims.</summary>
 /// <param name="worker">Claims the jobs.</param>
-/// <param name="handler">Does one job.</param>
+/// <param name="handler">Does one job. It calls <see cref="HandlerRun.DriveAsync"/> with the user's code.</param>
 /// <param name="abandon">The process is about to end: jobs are given back, although their handlers still run.</param>
 internal sealed class JobRunner(
     JobWorker worker,
@@ -13,13 +13,20 @@ internal sealed class JobRunner(
     CancellationToken abandon
 )
 {
-    private static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(1);
     private const long ComplaintMilliseconds = 10_000;
 
     private readonly WorkerParts parts = worker.Parts;
     private readonly WorkerLoad load = worker.OpenLoad();
     private ExceptionDispatchInfo? failure;
     private long nextComplaint;
+
+    /// <summary>A store that is full or damaged takes writes again when its operator has acted.</summary>
+    public static bool CanBeMended(LoomException exception) =>
+        exception.Code
+            is LoomErrorCode.NoSpace
+                or LoomErrorCode.CorruptAlarm
+                or LoomErrorCode.TooManyLeases
+                or LoomErrorCode.AuthRevisionOld;
 
     /// <summary>After a stop it claims no more jobs, and cancels the handlers when their time to drain is over.</summary>
     public async Task RunAsync(CancellationToken stop)
@@ -29,11 +36,15 @@ internal sealed class JobRunner(
         using CancellationTokenRegistration drain = ending.Token.Register(() =>
             drained.CancelAfter(parts.Options.DrainTimeout)
         );
+
+        // Few claims under way make the entries full.
+        int senders = 2 + (parts.Options.Concurrency / Claimer.MostInEntry);
+        WorkerStop stages = new(ending.Token, drained.Token, abandon);
         await Task.WhenAll(
                 Enumerable
-                    .Range(0, parts.Senders)
+                    .Range(0, senders)
                     .Select(_ =>
-                        Task.Run(() => GuardAsync(ClaimAllAsync(ending, drained.Token), ending), CancellationToken.None)
+                        Task.Run(() => GuardAsync(ClaimAllAsync(ending, stages), ending), CancellationToken.None)
                     )
             )
             .ConfigureAwait(false);
@@ -46,47 +57,47 @@ internal sealed class JobRunner(
         failure?.Throw();
     }
 
-    /// <summary>A store that is full or damaged takes claims again when its operator has acted.</summary>
-    private static bool CanBeMended(LoomException exception) =>
-        exception.Code
-            is LoomErrorCode.NoSpace
-                or LoomErrorCode.CorruptAlarm
-                or LoomErrorCode.TooManyLeases
-                or LoomErrorCode.AuthRevisionOld;
-
-    private async Task ClaimAllAsync(CancellationTokenSource ending, CancellationToken drained)
+    private async Task ClaimAllAsync(CancellationTokenSource ending, WorkerStop stages)
     {
         while (true)
         {
-            foreach (JobClaim job in await ClaimAsync(ending.Token).ConfigureAwait(false))
+            foreach (HeldJob job in await ClaimAsync(ending.Token).ConfigureAwait(false))
             {
-                _ = Task.Run(() => RunInLoadAsync(job, ending, drained), CancellationToken.None);
+                _ = Task.Run(() => RunInLoadAsync(job, ending, stages), CancellationToken.None);
             }
         }
     }
 
-    private async Task RunInLoadAsync(JobClaim job, CancellationTokenSource ending, CancellationToken drained)
+    private async Task RunInLoadAsync(HeldJob job, CancellationTokenSource ending, WorkerStop stages)
     {
-        bool isAlone = job.Held.Record.RunsAlone;
+        bool isAlone = job.Record.RunsAlone;
         bool isEnding = false;
-        await GuardAsync(RunOneAsync(job, Returned, drained, ending.Token), ending).ConfigureAwait(false);
+        job.Progressed = isAlone ? Share : null;
+        await GuardAsync(new JobAttempt(job, stages).RunAsync(handler, Returned), ending).ConfigureAwait(false);
         if (isEnding)
         {
             load.LeaveEnded();
         }
         else
         {
-            load.Leave(isAlone);
+            load.Leave(Interlocked.Exchange(ref isAlone, false));
         }
 
-        // The claim of the next job need not wait a round trip for the completion of this one.
+        void Share()
+        {
+            if (Interlocked.Exchange(ref isAlone, false))
+            {
+                load.Enter(isAlone: false);
+                load.Leave(wasAlone: true);
+            }
+        }
+
+        // The claim of the next job need not wait a round trip for the end of this one.
         void Returned()
         {
-            if (!isAlone)
-            {
-                isEnding = true;
-                load.BeginEnding();
-            }
+            Share();
+            isEnding = true;
+            load.BeginEnding();
         }
     }
 
@@ -107,37 +118,15 @@ internal sealed class JobRunner(
         }
     }
 
-    private async Task RunOneAsync(JobClaim job, Action returned, CancellationToken drained, CancellationToken stop)
-    {
-        using JobAttempt attempt = new(job, parts.Options, drained, abandon);
-        await using (job.ConfigureAwait(false))
-        {
-            stop.ThrowIfCancellationRequested();
-            AttemptMeasurement? measurement = AttemptMeasurement.Begin(job.Held);
-            Exception? exception = await attempt.RunAsync(handler).ConfigureAwait(false);
-            measurement?.HandlerEnded();
-            if (exception is null)
-            {
-                returned();
-            }
-
-            await SettleAsync(job, exception, stop).ConfigureAwait(false);
-            measurement?.End();
-        }
-
-        // A handler that ignores its time limit keeps its place, so that such handlers cannot pile up without a bound.
-        await attempt.Handler.WaitAsync(drained).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
-    private async Task<JobClaim[]> ClaimAsync(CancellationToken stop)
+    private async Task<List<HeldJob>> ClaimAsync(CancellationToken stop)
     {
         while (true)
         {
             try
             {
-                return await worker.ClaimWithAsync(load, stop).ConfigureAwait(false);
+                return await worker.ClaimAsync(load, stop).ConfigureAwait(false);
             }
-            catch (LoomException exception) when (CanBeMended(exception) && !parts.View.HasFailed)
+            catch (LoomException exception) when (CanBeMended(exception) && !worker.Watch.HasFailed)
             {
                 long now = Environment.TickCount64;
                 long due = Volatile.Read(ref nextComplaint);
@@ -149,73 +138,18 @@ internal sealed class JobRunner(
                     parts.Log.ClaimRefused(parts.Keys.Queue, exception.Message);
                 }
 
-                await Task.Delay(AfterRefusal, stop).ConfigureAwait(false);
+                await Task.Delay(IdempotentRetry.AfterRefusal, stop).ConfigureAwait(false);
             }
-        }
-    }
-
-    private async Task SettleAsync(JobClaim job, Exception? exception, CancellationToken stop)
-    {
-        try
-        {
-            await EndAsync(job, exception, stop).ConfigureAwait(false);
-        }
-        catch (FenceLostException)
-        {
-            parts.Log.ClaimLost(job.Id, parts.Keys.Queue);
-        }
-        catch (Exception refusal)
-            when (refusal is LoomException or (InvalidOperationException and not ObjectDisposedException))
-        {
-            // InvalidOperationException: the handler has not awaited its own call to end the job. The fence decides.
-            parts.Log.EndNotSaved(job.Id, parts.Keys.Queue, refusal.Message);
-
-            // Given back, the job is due at once. Without a pause it would run again and again.
-            await Task.Delay(AfterRefusal, stop).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>A result or steps that no request can hold fail the attempt. Given back, the job would run for ever.</summary>
-    private async Task CompleteAsync(JobClaim job, CancellationToken stop)
-    {
-        try
-        {
-            await job.CompleteAsync(CancellationToken.None).ConfigureAwait(false);
-        }
-        catch (LoomException refusal) when (JobBatches.IsTooLarge(refusal))
-        {
-            await EndAsync(job, refusal, stop).ConfigureAwait(false);
-        }
-    }
-
-    private async Task EndAsync(JobClaim job, Exception? exception, CancellationToken stop)
-    {
-        if (job.Held.HasEnded)
-        {
-            if (exception is not (null or OperationCanceledException))
-            {
-                parts.Log.FailedAfterEnd(exception, job.Id, parts.Keys.Queue);
-            }
-        }
-        else if (exception is null && !job.Held.TriedToEnd)
-        {
-            await CompleteAsync(job, stop).ConfigureAwait(false);
-        }
-        else if (job.Lost.IsCancellationRequested && exception is OperationCanceledException or FenceLostException)
-        {
-            parts.Log.ClaimLost(job.Id, parts.Keys.Queue);
-        }
-        else if (stop.IsCancellationRequested)
-        {
-            // Client libraries wrap a cancellation, and the services of a handler may have stopped first.
-            parts.Log.GivenBack(exception is OperationCanceledException ? null : exception, job.Id, parts.Keys.Queue);
-        }
-        else
-        {
-            parts.Log.AttemptFailed(exception, job.Held.Record.Attempts, job.Id, parts.Keys.Queue);
-            string error = exception?.ToString()
-                ?? "The handler returned, but its own call to complete or fail the job had not succeeded.";
-            await job.Held.FailAsync(error, exception, retry: true, CancellationToken.None).ConfigureAwait(false);
         }
     }
 }
+
+/// <summary>The stages in which a worker stops.</summary>
+/// <param name="Begun">It claims no more jobs, and begins no more steps.</param>
+/// <param name="Drained">Its handlers have had their time, and their tokens are cancelled.</param>
+/// <param name="Abandoned">The process is about to end, and waits for no handler.</param>
+internal readonly record struct WorkerStop(
+    CancellationToken Begun,
+    CancellationToken Drained,
+    CancellationToken Abandoned
+);

@@ -17,10 +17,14 @@ public sealed record JobSchedule(
     /// <summary>The id of the job that it enqueued last. Null: none yet.</summary>
     public string? LastJob { get; init; }
 
+    /// <summary>It enqueues nothing. A change of the schedule keeps this.</summary>
+    public bool IsPaused { get; init; }
+
     /// <summary>The same schedule: the bytes of the payload count, not where they are.</summary>
     public bool Equals(JobSchedule? other) =>
         other is not null
-        && (Name, Cron, Next, Options, LastJob) == (other.Name, other.Cron, other.Next, other.Options, other.LastJob)
+        && (Name, Cron, Next, Options, LastJob, IsPaused)
+            == (other.Name, other.Cron, other.Next, other.Options, other.LastJob, other.IsPaused)
         && Payload.Span.SequenceEqual(other.Payload.Span);
 
     /// <inheritdoc/>

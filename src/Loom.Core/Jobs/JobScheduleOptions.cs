@@ -16,7 +16,7 @@ public sealed record JobScheduleOptions
     public int Priority { get; init; }
 
     /// <summary>As <see cref="JobOptions.MaxAttempts"/>. Default 30.</summary>
-    public int MaxAttempts { get; init; } = JobOptions.Default.MaxAttempts;
+    public int MaxAttempts { get; init; } = JobOptions.DefaultAttempts;
 
     /// <summary>As <see cref="JobOptions.Kind"/>. Default: the kind of the payload's type.</summary>
     public string? Kind { get; init; }
@@ -46,6 +46,6 @@ public sealed record JobScheduleOptions
     internal static JobScheduleOptions For<T>(JobScheduleOptions? options) =>
         (options ?? new()) with
         {
-            Kind = options?.Kind ?? JobKindAttribute.Of<T>(),
+            Kind = JobKindAttribute.Or<T>(options?.Kind),
         };
 }

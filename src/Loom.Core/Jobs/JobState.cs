@@ -6,16 +6,16 @@ namespace Loom.Store;
 [JsonConverter(typeof(JsonStringEnumConverter<JobState>))]
 public enum JobState
 {
-    /// <summary>The job waits for its time, for other steps or for a worker.</summary>
+    /// <summary>The job waits for a time, a signal, a child or a worker.</summary>
     Waiting = 0,
 
-    /// <summary>A worker holds the job's claim. A graph runs until its steps have ended.</summary>
+    /// <summary>A worker holds the job's claim.</summary>
     Running = 1,
 
     /// <summary>A worker completed the job. The store forgets it after <see cref="JobWorkerOptions.KeepDone"/>.</summary>
     Done = 2,
 
-    /// <summary>The job used up its attempts. The store forgets it after <see cref="JobWorkerOptions.KeepDead"/>.</summary>
+    /// <summary>The job has failed for good, or its undo has. The store forgets it after <see cref="JobWorkerOptions.KeepDead"/>.</summary>
     Dead = 3,
 
     /// <summary>The job was cancelled. The store forgets it after <see cref="JobWorkerOptions.KeepDead"/>.</summary>

@@ -1,17 +1,15 @@
 using DotNext.Threading;
-using Loom.Store.Jobs;
 using Loom.Store.Locks;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Loom.Store;
+namespace Loom.Store.Jobs;
 
 /// <summary>
-/// Claims jobs of one queue, all under one lease that it renews. It also enqueues the queue's scheduled jobs, and takes
-/// over the jobs of workers that died. Disposing of it ends its claims at once. Safe from any thread.
+/// Claims jobs of one queue for a <see cref="JobRunner"/>. It also does the queue's upkeep. Disposing of it ends its
+/// lease, so other workers take over what it still holds. Safe from any thread.
 /// </summary>
-/// <remarks>It keeps the records of the jobs that are due, or soon will be, in memory, without their payloads.</remarks>
-public sealed class JobWorker : IAsyncDisposable
+internal sealed class JobWorker : IAsyncDisposable
 {
     // Workers that all take the first job lose most of their claims to each other. After a lost one, a worker chooses
     // among so many at most.
@@ -38,38 +36,30 @@ public sealed class JobWorker : IAsyncDisposable
     // Claims under way.
     private int claiming;
 
-    internal JobWorker(ILoomStore store, LoomJobs queue, JobWorkerOptions options)
+    public JobWorker(ILoomStore store, LoomJobs queue, JobWorkerOptions options)
     {
+        WorkerLease lease = new(store, queue.Keys, options);
         Parts = new WorkerParts(
             store,
             queue,
             options,
-            new QueueView(store, queue, options.Kinds),
-            new WorkerLease(store, options),
+            new QueueView(queue.Keys, lease.WorkerId, options.Kinds),
+            lease,
             new RunningHooks(HooksAtOnce, HookStopTimeout, stop.Token),
             options.LoggerFactory?.CreateLogger(JobEvents.Category) ?? NullLogger.Instance
         );
-        claimer = new Claimer(Parts);
+        (claimer, Watch) = (new Claimer(Parts), new QueueWatch(store, queue, Parts.View));
         idle = new IdleWait(Parts.View.JobsChanged, store.Time);
-        QueueUpkeep upkeep = new(Parts);
-        probe = new WorkerProbe(Parts, upkeep, idle);
+        QueueUpkeep upkeep = new(Parts, Watch);
+        probe = new WorkerProbe(Parts, Watch, upkeep, idle);
         hooks = Parts.Hooks.DrainAsync();
         watched = (store.Time as IBrakedClock)?.Watch(probe);
-        background = Task.WhenAll(Parts.View.FollowAsync(stop.Token), upkeep.RunAsync(stop.Token));
+        background = Task.WhenAll(Watch.RunAsync(stop.Token), upkeep.RunAsync(stop.Token), lease.KeepAsync(stop.Token));
     }
 
-    internal WorkerParts Parts { get; }
+    public WorkerParts Parts { get; }
 
-    /// <summary>
-    /// Waits for a job that is due, and claims it: the highest priority first, then the oldest. Workers that compete
-    /// may depart from the order of age. It waits through a change of leader and the loss of the quorum.
-    /// </summary>
-    /// <param name="cancellationToken">Stops the waiting. A claim that is under way is still returned.</param>
-    /// <returns>The claim, which the caller must dispose of.</returns>
-    /// <exception cref="LoomException">The member has stopped, or the store refuses the claim: NoSpace, PermissionDenied.</exception>
-    /// <exception cref="ObjectDisposedException">The worker was disposed of.</exception>
-    public async ValueTask<JobClaim> ClaimAsync(CancellationToken cancellationToken = default) =>
-        (await ClaimWithAsync(null, cancellationToken).ConfigureAwait(false))[0];
+    public QueueWatch Watch { get; }
 
     /// <summary>Stops claiming, and gives the worker's lease back. It waits 10 s at most for calls of <c>OnDead</c>.</summary>
     public async ValueTask DisposeAsync()
@@ -82,18 +72,18 @@ public sealed class JobWorker : IAsyncDisposable
     }
 
     /// <summary>The load of the runner that uses this worker.</summary>
-    internal WorkerLoad OpenLoad() => probe.Load = new WorkerLoad(Parts.View.JobsChanged, Parts.Options.Concurrency);
+    public WorkerLoad OpenLoad() => probe.Load = new WorkerLoad(Parts.View.JobsChanged, Parts.Options.Concurrency);
 
     /// <summary>
-    /// At least one claim, and only one without a load. With a load, the claims have entered it, and the caller leaves
-    /// it when a job has ended.
+    /// Waits for jobs that are due, also through the loss of the quorum, and claims at least one. The caller disposes of
+    /// each. With a load, the claims have entered it. Without one, there is only one.
     /// </summary>
-    internal async ValueTask<JobClaim[]> ClaimWithAsync(WorkerLoad? load, CancellationToken token)
+    public async ValueTask<List<HeldJob>> ClaimAsync(WorkerLoad? load, CancellationToken token)
     {
         try
         {
-            JobClaim[] claims = [];
-            while (claims.Length == 0)
+            List<HeldJob> claims = [];
+            while (claims.Count == 0)
             {
                 TakenJobs taken = await NextAsync(load, token).ConfigureAwait(false);
                 try
@@ -103,12 +93,12 @@ public sealed class JobWorker : IAsyncDisposable
                 finally
                 {
                     // A job that must run alone is taken alone.
-                    for (int i = claims.Length; i < taken.Jobs.Length; i++)
+                    for (int i = claims.Count; i < taken.Jobs.Count; i++)
                     {
-                        load?.Leave(taken.Jobs[i].NeedsIdleWorker);
+                        load?.Leave(taken.Jobs[i].Job.Record.RunsAlone);
                     }
 
-                    if (Interlocked.Decrement(ref claiming) == 0 && Parts.View.Summary.IsLimited)
+                    if (Interlocked.Decrement(ref claiming) == 0 && Parts.View.IsLimited)
                     {
                         Parts.View.JobsChanged.TryAdvance();
                     }
@@ -130,11 +120,12 @@ public sealed class JobWorker : IAsyncDisposable
         while (true)
         {
             AsyncStateTracker.Token seen = Parts.View.JobsChanged.CurrentState;
+            Watch.ThrowIfFailed();
 
             // Under a limit of the queue, a second claim would lose to this worker's first.
             bool lacksDate = !StoreTime.IsAgreed(Parts.Store.Time);
             int most =
-                lacksDate || (Volatile.Read(ref claiming) > 0 && Parts.View.Summary.IsLimited)
+                lacksDate || (Volatile.Read(ref claiming) > 0 && Parts.View.IsLimited)
                     ? 0
                     : Math.Min(load?.Free ?? 1, mostInEntry);
             DateTimeOffset now = Parts.Store.Time.GetUtcNow();
@@ -145,9 +136,9 @@ public sealed class JobWorker : IAsyncDisposable
                 load?.IsIdle ?? true,
                 out DateTimeOffset? due
             );
-            if (taken.Jobs.Length > 0)
+            if (taken.Jobs.Count > 0)
             {
-                Array.ForEach(taken.Jobs, job => load?.Enter(job.NeedsIdleWorker));
+                taken.Jobs.ForEach(one => load?.Enter(one.Job.Record.RunsAlone));
                 Interlocked.Increment(ref claiming);
                 return taken;
             }
@@ -157,32 +148,27 @@ public sealed class JobWorker : IAsyncDisposable
         }
     }
 
-    private async ValueTask<JobClaim[]> TryClaimAsync(TakenJobs taken, CancellationToken token)
+    private async ValueTask<List<HeldJob>> TryClaimAsync(TakenJobs taken, CancellationToken token)
     {
-        int count = taken.Jobs.Length;
+        int count = taken.Jobs.Count;
         try
         {
-            JobClaim[] claims = await claimer.TryAsync(taken, token).ConfigureAwait(false);
+            List<HeldJob> claims = await claimer.TryAsync(taken, token).ConfigureAwait(false);
             choice =
-                claims.Length < count ? Math.Min(WidestChoice, 2 * Math.Max(choice, count)) : Math.Max(1, choice - 1);
+                claims.Count < count ? Math.Min(WidestChoice, 2 * Math.Max(choice, count)) : Math.Max(1, choice - 1);
+            mostInEntry = Math.Min(Claimer.MostInEntry, mostInEntry + 1);
             return claims;
         }
-        catch (LoomException exception) when (count > 1 && JobBatches.IsTooLarge(exception))
+        catch (LoomException exception) when (count > 1 && SharedEntries.IsTooLarge(exception))
         {
             mostInEntry = count / 2;
-            Parts.View.Offer(taken.Jobs);
             return [];
         }
-        catch (LoomException exception) when (exception.MayRetryIfIdempotent)
+        catch (LoomException exception)
+            when (exception.MayRetryIfIdempotent || exception.Code == LoomErrorCode.LeaseNotFound)
         {
-            Parts.View.Offer(taken.Jobs);
             await Task.Delay(IdempotentRetry.Pause, token).ConfigureAwait(false);
             return [];
-        }
-        catch
-        {
-            Parts.View.Offer(taken.Jobs);
-            throw;
         }
     }
 }

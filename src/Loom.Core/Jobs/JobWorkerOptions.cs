@@ -5,7 +5,7 @@ namespace Loom.Store;
 /// <summary>Settings of a worker.</summary>
 public sealed class JobWorkerOptions
 {
-    /// <summary>How many jobs <c>LoomJobs.RunAsync</c> runs at once. Default 16; 1 to 10,000.</summary>
+    /// <summary>How many jobs the worker runs at once. Those that wait do not count. Default 16; 1 to 10,000.</summary>
     public int Concurrency { get; set; } = 16;
 
     /// <summary>
@@ -14,15 +14,12 @@ public sealed class JobWorkerOptions
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(4);
 
-    /// <summary>
-    /// The kinds of job that this worker claims. The empty text stands for jobs without a kind. Default null: all jobs.
-    /// A host sets it from its handlers.
-    /// </summary>
+    /// <summary>The kinds of job that this worker claims. Default null: all. A host sets it from its handlers.</summary>
     public IReadOnlyCollection<string>? Kinds { get; set; }
 
     /// <summary>
     /// How long one attempt may take, unless <see cref="JobOptions.Timeout"/> says it. Default null: no limit. At most
-    /// 40 days. It does not apply to jobs that the caller claims with <c>ClaimAsync</c>.
+    /// 40 days.
     /// </summary>
     public TimeSpan? Timeout { get; set; }
 
@@ -36,14 +33,14 @@ public sealed class JobWorkerOptions
     public TimeSpan MaxRetryDelay { get; set; } = TimeSpan.FromHours(2);
 
     /// <summary>
-    /// Gives the wait after a failed attempt, in place of <see cref="RetryDelay"/>. It gets the job and the handler's
-    /// exception, if there is one. Null as its result makes the job dead. If it throws, the usual wait applies.
+    /// Gives the wait after a failed attempt, in place of <see cref="RetryDelay"/>. It gets the job and the exception, if
+    /// there is one. For a step, the attempts are the step's. Null as its result means no further attempt. If it throws, the usual wait applies.
     /// </summary>
     public Func<JobInfo, Exception?, TimeSpan?>? RetryPolicy { get; set; }
 
     /// <summary>
     /// Called after this worker has put a job aside as dead. A process that dies at that moment misses the call. For work
-    /// that must follow a failure, use <see cref="JobGraph.OnFailure"/>.
+    /// that must follow a failure, give a step an undo.
     /// </summary>
     public Func<JobInfo, CancellationToken, Task>? OnDead { get; set; }
 
@@ -55,7 +52,7 @@ public sealed class JobWorkerOptions
 
     /// <summary>
     /// How long handlers may go on after a stop, before their tokens are cancelled. Keep it below the host's shutdown
-    /// timeout. A handler that is over its time limit gets as long to end.
+    /// timeout. A step that runs when its job is cancelled, or fails, gets as long to finish.
     /// It counts real time, also in tests. Default 5 s; at most a day.
     /// </summary>
     public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(5);
@@ -72,7 +69,7 @@ public sealed class JobWorkerOptions
     /// </summary>
     public TimeSpan KeepDead { get; set; } = TimeSpan.FromDays(14);
 
-    /// <summary>What <see cref="JobInfo.Worker"/> shows. Default: the member and its datacenter, <c>east1@east</c>.</summary>
+    /// <summary>What <see cref="JobInfo.Worker"/> shows. Default: the member and its datacenter, <c>east1@east</c>, or else the machine and the process.</summary>
     public string? Name { get; set; }
 
     /// <summary>Where failed jobs and lost claims are logged, as <c>Loom.Store.Jobs</c>. Default null: nowhere.</summary>
@@ -85,13 +82,11 @@ public sealed class JobWorkerOptions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(Concurrency, 10_000);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(TimeToLive, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(TimeToLive, Jobs.JobRecord.LongestWait);
-        ArgumentOutOfRangeException.ThrowIfLessThan(RetryDelay, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThan(MaxRetryDelay, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxRetryDelay, Jobs.JobRecord.LongestWait);
+        JobOptions.CheckWait(RetryDelay);
+        JobOptions.CheckWait(MaxRetryDelay);
         ArgumentOutOfRangeException.ThrowIfLessThan(KeepDone, TimeSpan.FromMinutes(1));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(KeepDone, Jobs.JobRecord.LongestWait);
-        ArgumentOutOfRangeException.ThrowIfLessThan(TakeoverDelay, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(TakeoverDelay, Jobs.JobRecord.LongestWait);
+        JobOptions.CheckWait(TakeoverDelay);
         ArgumentOutOfRangeException.ThrowIfLessThan(DrainTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(DrainTimeout, TimeSpan.FromDays(1));
         ArgumentOutOfRangeException.ThrowIfLessThan(KeepDead, TimeSpan.FromMinutes(1));

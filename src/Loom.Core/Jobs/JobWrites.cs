@@ -2,193 +2,181 @@ using static Loom.Store.Conditions;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>The operations that move a job from one state to the next. Their callers add the conditions.</summary>
+/// <summary>The operations that store a change of a job. Their callers add the conditions.</summary>
 internal static class JobWrites
 {
-    /// <summary>A parked job goes to the workers so long before it is due, so the move does not delay it.</summary>
-    private static readonly TimeSpan Lead = TimeSpan.FromMinutes(1);
+    public const string Payload = "payload";
+    public const string Progress = "progress";
 
-    /// <summary>A timer of so long ago is due on every worker's clock.</summary>
-    private static readonly TimeSpan Skew = TimeSpan.FromDays(1);
-
-    /// <summary>Adds a job with a new id. Nested, so that a job that exists already does not fail the caller's transaction.</summary>
-    public static Transaction Enqueue(JobKeys keys, string id, JobRecord record, ReadOnlyMemory<byte> payload) =>
-        new(
-            [Missing(keys.Open[id]), Missing(keys.Parked[id]), Missing(keys.Ended[id])],
-            payload.IsEmpty ? Add(keys, id, record) : [.. Add(keys, id, record), keys.Payload.Put(id, payload)],
-            []
-        );
-
-    /// <summary>Adds a job in place of a dead or cancelled one. A job that is done has a lease, or is a graph.</summary>
-    public static Transaction EnqueueKeyed(JobKeys keys, string id, JobRecord record, ReadOnlyMemory<byte> payload) =>
-        new(
-            [Missing(keys.Open[id]), Missing(keys.Parked[id]), Lease(keys.Ended[id]) == 0, Missing(keys.DoneGraph[id])],
-            [.. Clear(keys, id, payload), .. Add(keys, id, record)],
-            []
-        );
-
-    /// <summary>Adds a job in place of any that does not run.</summary>
-    public static Transaction Replace(JobKeys keys, string id, JobRecord record, ReadOnlyMemory<byte> payload) =>
-        new(
-            [
-                Missing(keys.Claim[id]),
-                CreateRevision(keys.Open.StepsOf(id)) == 0,
-                CreateRevision(keys.Parked.StepsOf(id)) == 0,
-            ],
-            [.. Clear(keys, id, payload), keys.DoneGraph.Delete(id), .. TakePlace(keys, id, record)],
-            []
-        );
-
-    /// <summary>The job waits again, with its payload and progress. One that is due much later leaves the workers' memory.</summary>
-    public static Operation[] Wait(JobKeys keys, string id, JobRecord record, DateTimeOffset now) =>
-        record is { IsStep: false, ConcurrencyKey: null } && record.DueAt - now > 2 * Lead
-            ? [keys.Claim.Delete(id), keys.Open.Delete(id), .. Park(keys, id, record, now)]
-            : [keys.Claim.Delete(id), keys.Open.Put(id, record.ToBytes())];
-
-    public static Operation[] Park(JobKeys keys, string id, JobRecord record, DateTimeOffset now) =>
-        [keys.Parked.Put(id, record.ToBytes()), Timer(keys, id, record, ReleaseTime(record) ?? now - Skew)];
-
-    /// <summary>When a parked job goes to the workers. One with a concurrency key must not enter its order early.</summary>
-    public static DateTimeOffset? ReleaseTime(JobRecord record) =>
-        record.IsGraph || record.ConcurrencyKey is not null ? record.DueAt : record.DueAt - Lead;
-
-    public static Operation[] Release(JobKeys keys, string id, JobRecord record) =>
-        [keys.Parked.Delete(id), keys.Open.Put(id, record.ToBytes())];
-
-    /// <summary>The job is dead or cancelled. Payload and progress stay for a retry, until a timer finds it expired.</summary>
-    public static Operation[] PutAside(JobKeys keys, string id, JobRecord record) =>
-        [.. End(keys, id, record), Timer(keys, id, record, record.EndedAt!.Value - Skew)];
-
-    /// <summary>As <see cref="PutAside"/>, for a caller that sets the timer. Also for a graph that is done.</summary>
-    public static Operation[] End(JobKeys keys, string id, JobRecord record) =>
-        [
-            keys.Claim.Delete(id),
-            keys.Open.Delete(id),
-            keys.Parked.Delete(id),
-            keys.Ended.Put(id, record.ToBytes()),
-            (
-                record.State switch
-                {
-                    JobState.Done => keys.DoneGraph,
-                    JobState.Cancelled => keys.Cancelled,
-                    _ => keys.Dead,
-                }
-            ).Put(id),
-        ];
-
-    /// <summary>The job has not ended any more. The caller puts its record.</summary>
-    public static Operation[] Revive(JobKeys keys, string id) =>
-        [keys.Ended.Delete(id), keys.Dead.Delete(id), keys.Cancelled.Delete(id)];
-
-    /// <summary>Only the record and the result stay, until their lease ends.</summary>
-    public static Operation[] Finish(
+    /// <summary>Each change of a job goes through here, so the keys beside its record always agree with it (J1).</summary>
+    /// <param name="keys">Of the job's queue.</param>
+    /// <param name="id">The job's id.</param>
+    /// <param name="from">Null: there is no such job yet.</param>
+    /// <param name="to">Null: the job is forgotten. These are deletes only, so a full store takes them.</param>
+    /// <param name="now">The date.</param>
+    /// <param name="lease">For the record of a job that is done.</param>
+    public static List<Operation> Move(
         JobKeys keys,
         string id,
-        JobRecord record,
-        ReadOnlyMemory<byte> result,
-        long lease
-    ) =>
-        [
-            keys.Claim.Delete(id),
-            keys.Open.Delete(id),
-            keys.Payload.Delete(id),
-            Result(keys, id, result, lease),
-            keys.Ended.Put(id, record.ToBytes()) with
-            {
-                Lease = lease,
-            },
-        ];
-
-    /// <summary>Record and result stay as long as the graph. A step for failures may run again, so it keeps its payload.</summary>
-    public static Operation[] FinishStep(JobKeys keys, string id, JobRecord record, ReadOnlyMemory<byte> result) =>
-        [
-            keys.Claim.Delete(id),
-            keys.Open.Delete(id),
-            .. record.RunsOnFailure ? [] : (Operation[])[keys.Payload.Delete(id)],
-            Result(keys, id, result, lease: 0),
-            keys.Ended.Put(id, record.ToBytes()),
-            Timer(keys, id, record, record.EndedAt!.Value - Skew),
-        ];
-
-    /// <summary>The handler has ended, and the job goes on as the graph of the steps that it has added.</summary>
-    public static Operation[] BecomeGraph(
-        JobKeys keys,
-        string id,
-        JobRecord record,
-        ReadOnlyMemory<byte> result,
-        DateTimeOffset now
-    ) =>
-        [
-            keys.Claim.Delete(id),
-            keys.Open.Delete(id),
-            Result(keys, id, result, lease: 0),
-            .. Park(keys, id, record with { IsGraph = true }, now),
-        ];
-
-    /// <summary>Nothing of the job stays, but its steps. These are deletes only, so a full store takes them.</summary>
-    public static Operation[] Forget(JobKeys keys, string id) => [.. Families(keys).Select(one => one.Delete(id))];
-
-    public static Operation[] ForgetSteps(JobKeys keys, string id) =>
-        [.. Families(keys).Select(one => new DeleteOperation(one.StepsOf(id)))];
-
-    /// <summary>Deletes what is left of an earlier graph with this id. Its payloads go with the new one.</summary>
-    public static Operation[] ClearSteps(JobKeys keys, string id) =>
-        [
-            .. ((JobKeys.Family[])[keys.Ended, keys.Progress, keys.Dead, keys.Cancelled]).Select(
-                one => new DeleteOperation(one.StepsOf(id))
-            ),
-        ];
-
-    /// <summary>Each step has a timer of its own, so that steps of one graph can end in one transaction.</summary>
-    public static PutOperation Timer(JobKeys keys, string id, JobRecord record, DateTimeOffset time) =>
-        new(keys.TimerAt(time, id), record.IsStep ? "step"u8.ToArray() : default);
-
-    /// <summary>A far job costs the workers nothing while it is parked.</summary>
-    private static bool IsParkedAtFirst(JobRecord record) =>
-        record.IsGraph || record.DueAt - record.CreatedAt > (record.ConcurrencyKey is null ? 2 * Lead : TimeSpan.Zero);
-
-    private static Operation[] Add(JobKeys keys, string id, JobRecord record) =>
-        IsParkedAtFirst(record) ? Park(keys, id, record, record.CreatedAt) : [keys.Open.Put(id, record.ToBytes())];
-
-    private static Operation[] TakePlace(JobKeys keys, string id, JobRecord record)
+        StoredJob? from,
+        JobRecord? to,
+        DateTimeOffset now,
+        long lease = 0
+    )
     {
-        Operation[] park = [keys.Open.Delete(id), .. Park(keys, id, record, record.CreatedAt)];
-        Operation[] release = Release(keys, id, record);
+        List<Operation> writes = new(2);
+        JobRecord? last = (to = to?.Settled(now)) ?? from?.Record;
+        to = to?.Successor() ?? to;
+        JobKeys.Family? folder = to is null ? null : FolderOf(keys, id, to, now);
 
-        // A put would keep the old job's place, which may be ahead of a job of its concurrency key that runs (J8).
-        return IsParkedAtFirst(record) ? park
-            : record.ConcurrencyKey is null ? release
-            : [new NestedOperation(new([Missing(keys.Open[id])], release, park))];
-    }
-
-    private static Operation[] Clear(JobKeys keys, string id, ReadOnlyMemory<byte> payload) =>
-        [
-            .. Revive(keys, id),
-            keys.Progress.Delete(id),
-            payload.IsEmpty ? keys.Payload.Delete(id) : keys.Payload.Put(id, payload),
-        ];
-
-    /// <summary>A job that is done has no progress, so its result takes that key.</summary>
-    private static Operation Result(JobKeys keys, string id, ReadOnlyMemory<byte> result, long lease)
-    {
-        if (result.IsEmpty)
+        // The put comes first, so a worker's view never finds the job gone between the two.
+        if (to is not null)
         {
-            return keys.Progress.Delete(id);
+            writes.Add(new PutOperation(folder![id], to.ToBytes()) { Lease = folder == keys.Done ? lease : 0 });
         }
 
-        return new PutOperation(keys.Progress[id], result) { Lease = lease };
+        if (from is not null && from.Folder != folder)
+        {
+            writes.Add(new DeleteOperation(KeyRange.Single(from.Key)));
+        }
+
+        Marks before = Marks.Of(keys, id, from?.Record, from?.Folder);
+        Marks after = Marks.Of(keys, id, to, folder);
+        Swap(before.Timer, after.Timer, writes);
+        Swap(before.Order, after.Order, writes);
+        Swap(before.Slot, after.Slot, writes);
+        if (from is { Record.IsOpen: true } && to is { IsOpen: false })
+        {
+            AddEnd(keys, id, from.Record, to, writes);
+        }
+
+        DropData(keys, last, to, writes);
+        DropData(keys, from?.Record.Next is { IsEmpty: false } next ? JobRecord.Read(next) : null, to, writes);
+        return writes;
     }
 
-    private static JobKeys.Family[] Families(JobKeys keys) =>
-        [
-            keys.Claim,
-            keys.Open,
-            keys.Parked,
-            keys.Ended,
-            keys.Payload,
-            keys.Progress,
-            keys.Dead,
-            keys.Cancelled,
-            keys.DoneGraph,
-        ];
+    /// <summary>Adds a job, or lets it take the place of one as soon as that one may go.</summary>
+    public static List<Operation> Add(JobKeys keys, NewJob job, StoredJob? old, DateTimeOffset now)
+    {
+        JobRecord stored = old is null ? job.Record : old.Record with { Next = job.Record.ToBytes() };
+        List<Operation> writes = Move(keys, job.Id, old, stored, now);
+        if (job.Record.HasPayload)
+        {
+            writes.Add(keys.DataOf(job.Record).Put(Payload, job.Payload));
+        }
+
+        return writes;
+    }
+
+    /// <summary>Adds a job unless its id is taken.</summary>
+    public static Transaction AddIfFree(JobKeys keys, NewJob job) =>
+        new(
+            job.HasKey
+                ? [.. keys.FoldersOf(job.Id).Select(one => Missing(one[job.Id]))]
+                : [Missing(keys.Ready[job.Id])],
+            Add(keys, job, null, job.Record.CreatedAt),
+            []
+        );
+
+    /// <summary>Does nothing. By it a member knows an enqueue that has no condition of its own (J5).</summary>
+    public static Operation MarkAsEnqueue(JobKeys keys, string id) =>
+        new NestedOperation(new([Missing(keys.Ready[id])], [], []));
+
+    /// <summary>Lets a job that has ended go on. One that was undone begins anew (J13).</summary>
+    public static (JobRecord Record, Operation[] Writes) Revive(JobKeys keys, JobRecord job, DateTimeOffset now) =>
+        job is { IsUndone: true, EndsAs: null }
+            ? (
+                job.Revived(now).Restarted(),
+                [new DeleteOperation(keys.StepsOf(job).All), keys.DataOf(job).Delete(Progress)]
+            )
+            : (job.Revived(now), []);
+
+    private static JobKeys.Family FolderOf(JobKeys keys, string id, JobRecord job, DateTimeOffset now) =>
+        job.State switch
+        {
+            JobState.Waiting => job.IsParked(now) ? keys.Parked : keys.Ready,
+            JobState.Running => keys.Running,
+            JobState.Done => keys.Done,
+            _ when JobKeys.ParentOf(id) is not null => keys.FailedChild,
+            JobState.Cancelled => keys.Cancelled,
+            _ => keys.Dead,
+        };
+
+    private static void Swap(byte[]? before, byte[]? after, List<Operation> writes)
+    {
+        if (!before.AsSpan().SequenceEqual(after))
+        {
+            writes.AddRange(before is null ? [] : (Operation[])[new DeleteOperation(KeyRange.Single(before))]);
+            writes.AddRange(after is null ? [] : (Operation[])[new PutOperation(after, default)]);
+        }
+    }
+
+    private static void AddEnd(JobKeys keys, string id, JobRecord open, JobRecord ended, List<Operation> writes)
+    {
+        if (ended.State != JobState.Done && ended.ExpiresAt is null)
+        {
+            // Only a worker knows how long to keep the job.
+            writes.Add(keys.Wake.Put(id + '\t'));
+        }
+
+        if (ended is { ParentData: { } data, ParentQueue: { } queue } && JobKeys.ParentOf(id) is { } parent)
+        {
+            // Blind writes, so that the children of one parent do not conflict (J11).
+            string name = id[(parent.Length + JobKeys.ChildSeparator.Length)..];
+            writes.Add(new JobKeys.Family(data + "steps/").Put(StepEntries.Outcome + name, ended.ToBytes()));
+            writes.Add((queue == keys.Queue ? keys : new JobKeys(queue)).Wake.Put($"{parent}\t{name}"));
+        }
+        else if (ended.State == JobState.Done && (open.HasPayload || ended.HasProgress))
+        {
+            writes.AddRange(keys.DataOf(ended).Delete(Payload), keys.DataOf(ended).Delete(Progress));
+        }
+    }
+
+    private static void DropData(JobKeys keys, JobRecord? job, JobRecord? stays, List<Operation> writes)
+    {
+        if (
+            job is { ParentData: null }
+            && (job.HasPayload || job.HasProgress || job.HasSteps || job.HasJournal)
+            && job.Nonce != stays?.Nonce
+            && (stays is not { Next.IsEmpty: false } || job.Nonce != JobRecord.Read(stays.Next).Nonce)
+        )
+        {
+            writes.Add(new DeleteOperation(keys.DataOf(job).All));
+        }
+    }
+
+    /// <summary>The empty keys that exist beside a record.</summary>
+    private readonly record struct Marks(byte[]? Timer, byte[]? Order, byte[]? Slot)
+    {
+        public static Marks Of(JobKeys keys, string id, JobRecord? job, JobKeys.Family? folder)
+        {
+            if (job is null)
+            {
+                return default;
+            }
+
+            bool isParked = folder == keys.Parked;
+            DateTimeOffset? deadline = job.EndsAs is null ? job.DeadlineAt : null;
+            DateTimeOffset? timer =
+                !job.IsOpen ? job.ExpiresAt
+                : isParked && job.ReleaseAt < (deadline ?? JobRecord.Never) ? job.ReleaseAt
+                : deadline;
+            return new(
+                timer is { } time ? keys.TimerAt(time, id) : null,
+                isParked && job is { OrderKey: { } key, Turn: > 0 } ? keys.Order[key] : null,
+                job is { State: JobState.Running, ConcurrencyKey: not null } ? keys.SlotOf(job) : null
+            );
+        }
+    }
+}
+
+/// <summary>A job that is not stored yet.</summary>
+/// <param name="Id">Its id.</param>
+/// <param name="Record">Its record, with a small payload.</param>
+/// <param name="Payload">The whole payload.</param>
+/// <param name="HasKey">The caller has chosen the id, so it may be taken.</param>
+internal sealed record NewJob(string Id, JobRecord Record, ReadOnlyMemory<byte> Payload, bool HasKey)
+{
+    public static NewJob Of(string? key, JobRecord record, ReadOnlyMemory<byte> payload) =>
+        new(key ?? Guid.CreateVersion7().ToString("N"), record.With(payload), payload, key is not null);
 }

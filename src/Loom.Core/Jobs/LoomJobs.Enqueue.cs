@@ -7,99 +7,109 @@ namespace Loom.Store;
 // The ways into the queue.
 public sealed partial class LoomJobs
 {
-    /// <summary>
-    /// Adds a job to a transaction, so that the job and the transaction's data appear together or not at all.
-    /// </summary>
-    /// <param name="transaction">The job takes one operation of the branch that is being built, and nests up to nine.</param>
-    /// <param name="payload">What the worker gets. It counts towards the size limit of the request.</param>
-    /// <param name="options">Key, kind, delay, priority, attempts and limits.</param>
-    /// <returns>
-    /// The job's id. Whether a job with a key was added stands in the <see cref="TransactionResult"/> of its operation.
-    /// </returns>
-    public string Enqueue(TransactionBuilder transaction, ReadOnlyMemory<byte> payload, JobOptions? options = null)
+    /// <summary>Adds a job to a transaction, so that the job and the transaction's data appear together or not at all.</summary>
+    /// <param name="transaction">The job takes one operation of the branch that is being built, and nests up to ten.</param>
+    /// <param name="payload">What the handler gets. Its type gives the kind. It counts towards the size limit of the request.</param>
+    /// <param name="options">
+    /// If the key is taken, the commit fails with JobKeyTaken, unless <see cref="JobOptions.Replace"/> or
+    /// <see cref="JobOptions.SkipIfTaken"/> is set.
+    /// </param>
+    /// <returns>The job's id.</returns>
+    public string Enqueue<T>(TransactionBuilder transaction, T payload, JobOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(transaction);
         transaction.LacksDate |= LacksDateFor(options);
-        (string id, Transaction enqueue) = NewJob(payload, options);
-        transaction.Nested(enqueue);
-        return id;
+        NewJob job = Prepare(payload, options);
+        Operation mark = JobWrites.MarkAsEnqueue(Keys, job.Id);
+        if (!job.HasKey || options!.SkipIfTaken)
+        {
+            transaction.Nested(job.HasKey ? JobWrites.AddIfFree(Keys, job) : new([], [mark, .. AddOf(job, null)], []));
+            return job.Id;
+        }
+
+        _ = PlanAsync(transaction, job.Id, (old, _) =>
+            old is null || (options.Replace && !old.Record.AwaitsUndo)
+                ? new([mark, .. AddOf(job, old)])
+                : throw JobErrors.KeyTaken(Name, old)
+        );
+        return job.Id;
     }
 
-    /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
+    /// <summary>Enqueues a job by itself, and says whether its key was free. The type of the payload gives its kind.</summary>
     /// <exception cref="LoomException">NoSpace: the data has reached four fifths of the quota. Workers go on.</exception>
-    public ValueTask<EnqueueResult> EnqueueAsync(
-        ReadOnlyMemory<byte> payload,
+    public async ValueTask<EnqueueResult> EnqueueAsync<T>(
+        T payload,
         JobOptions? options = null,
-        CancellationToken cancellationToken = default
-    ) =>
-        LacksDateFor(options)
-            ? SendDatedAsync(() => NewJob(payload, options), cancellationToken)
-            : SendAsync(NewJob(payload, options), cancellationToken);
-
-    /// <summary>Enqueues a job by itself, with the default options.</summary>
-    [OverloadResolutionPriority(-1)]
-    public ValueTask<EnqueueResult> EnqueueAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken) =>
-        EnqueueAsync(payload, options: null, cancellationToken);
-
-    /// <summary>Adds a graph to a transaction, so that all its steps and the transaction's data appear together.</summary>
-    /// <param name="transaction">The graph takes one operation of the branch that is being built.</param>
-    /// <param name="graph">Its payloads count towards the size limit of the request.</param>
-    /// <param name="options">Key and delay of the graph. Priority, attempts and time limit are the defaults of its steps.</param>
-    /// <returns>The graph's id.</returns>
-    /// <exception cref="ArgumentException">The steps wait in a cycle or for an unknown one. Nothing was added.</exception>
-    [OverloadResolutionPriority(-2)]
-    public string Enqueue(TransactionBuilder transaction, JobGraph graph, JobOptions? options = null)
-    {
-        ArgumentNullException.ThrowIfNull(transaction);
-        transaction.LacksDate |= LacksDate;
-        (string id, Transaction enqueue) = NewGraph(graph, options);
-        transaction.Nested(enqueue);
-        return id;
-    }
-
-    /// <summary>Enqueues a graph by itself, in one transaction, and says whether its key was free.</summary>
-    /// <exception cref="ArgumentException">The steps wait in a cycle or for an unknown one. Nothing was written.</exception>
-    [OverloadResolutionPriority(-2)]
-    public ValueTask<EnqueueResult> EnqueueAsync(
-        JobGraph graph,
-        JobOptions? options = null,
-        CancellationToken cancellationToken = default
-    ) =>
-        LacksDate
-            ? SendDatedAsync(() => NewGraph(graph, options), cancellationToken)
-            : SendAsync(NewGraph(graph, options), cancellationToken);
-
-    /// <summary>Enqueues a graph by itself, with the default options.</summary>
-    [OverloadResolutionPriority(-3)]
-    public ValueTask<EnqueueResult> EnqueueAsync(JobGraph graph, CancellationToken cancellationToken) =>
-        EnqueueAsync(graph, options: null, cancellationToken);
-
-    /// <summary>Enqueues many jobs in one transaction: all or none. With the default limits, some 3,000 small ones fit.</summary>
-    /// <param name="jobs">Each with its options, or null for the defaults. A job whose key is taken is left out.</param>
-    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
-    /// <returns>Their ids, in order.</returns>
-    /// <exception cref="LoomException">RequestTooLarge or TooManyOperations: nothing was enqueued. Make several calls.</exception>
-    public async ValueTask<IReadOnlyList<string>> EnqueueManyAsync(
-        IEnumerable<(ReadOnlyMemory<byte> Payload, JobOptions? Options)> jobs,
         CancellationToken cancellationToken = default
     )
     {
-        ArgumentNullException.ThrowIfNull(jobs);
-        (ReadOnlyMemory<byte> Payload, JobOptions? Options)[] asked = [.. jobs];
-        if (Array.Exists(asked, job => LacksDateFor(job.Options)))
+        // Wrong arguments are refused before the wait.
+        NewJob job = Prepare(payload, options);
+        if (LacksDateFor(options))
         {
-            await LearnDateAsync(cancellationToken).ConfigureAwait(false);
+            await Store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+            job = Prepare(payload, options);
         }
 
-        (string Id, Transaction Enqueue)[] all = [.. asked.Select(job => NewJob(job.Payload, job.Options))];
+        bool wasAdded = options is { Replace: true }
+            ? await ChangeAsync(job.Id, old => ReplaceOf(job, old), cancellationToken).ConfigureAwait(false)
+            : await AddAsync(job, cancellationToken).ConfigureAwait(false);
+        return new() { Id = job.Id, WasAdded = wasAdded };
+    }
+
+    /// <summary>Enqueues a job by itself, with the default options.</summary>
+    [OverloadResolutionPriority(-1)]
+    public ValueTask<EnqueueResult> EnqueueAsync<T>(T payload, CancellationToken cancellationToken) =>
+        EnqueueAsync(payload, options: null, cancellationToken);
+
+    /// <summary>Enqueues many jobs in one transaction: all whose keys are free, or none.</summary>
+    /// <param name="payloads">With the default limits, some 3,000 small ones fit.</param>
+    /// <param name="options">Gives the options of each job, without <see cref="JobOptions.Replace"/>. Default: the defaults.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <returns>Their ids in order, and for each whether its key was free.</returns>
+    /// <exception cref="LoomException">RequestTooLarge or TooManyOperations: nothing was enqueued. Make several calls.</exception>
+    public async ValueTask<IReadOnlyList<EnqueueResult>> EnqueueManyAsync<T>(
+        IEnumerable<T> payloads,
+        Func<T, JobOptions?>? options = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(payloads);
+        (T Payload, JobOptions? Options)[] asked = [.. payloads.Select(one => (one, options?.Invoke(one)))];
+        if (Array.Exists(asked, job => job.Options is { Replace: true }))
+        {
+            throw new ArgumentException(
+                "Replace needs a read of each job. Nothing was written. Call Enqueue for each in one CommitAsync.",
+                nameof(options)
+            );
+        }
+
+        if (Array.Exists(asked, job => LacksDateFor(job.Options)))
+        {
+            await Store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        NewJob[] all = Array.ConvertAll(asked, job => Prepare(job.Payload, job.Options));
         try
         {
-            if (all.Length > 0)
+            Transaction whole = SharedEntries.Together(Array.ConvertAll(all, job => JobWrites.AddIfFree(Keys, job)));
+            TransactionResult? result =
+                all.Length == 0 ? null : await run(whole, cancellationToken).ConfigureAwait(false);
+            TransactionResult[] own = result is { Deduplicated: false }
+                ? [.. SharedEntries.Apart(result, all.Length)]
+                : [];
+            List<EnqueueResult> results = [];
+            foreach ((int place, NewJob job) in all.Index())
             {
-                await run(JobBatches.Together(all.Select(job => job.Enqueue)), cancellationToken).ConfigureAwait(false);
+                bool wasAdded = own is []
+                    ? await IsStoredAsync(job, cancellationToken).ConfigureAwait(false)
+                    : own[place].Succeeded;
+                results.Add(new() { Id = job.Id, WasAdded = wasAdded });
             }
+
+            return results;
         }
-        catch (LoomException refusal) when (JobBatches.IsTooLarge(refusal) && all.Length > 1)
+        catch (LoomException refusal) when (SharedEntries.IsTooLarge(refusal) && all.Length > 1)
         {
             throw new LoomException(
                 refusal.Code,
@@ -108,16 +118,14 @@ public sealed partial class LoomJobs
                 refusal
             );
         }
-
-        return [.. all.Select(job => job.Id)];
     }
 
     /// <summary>Refuses a kind that the host does not handle in this queue.</summary>
-    /// <param name="kind">Null: the job has none.</param>
+    /// <param name="kind">The job's.</param>
     /// <param name="escape">What the caller does for a kind that only other servers handle.</param>
-    internal void RequireKnown(string? kind, string escape = "enqueue through new LoomJobs(store, queue)")
+    internal void RequireKnown(string kind, string escape = "enqueue through new LoomJobs(store, queue)")
     {
-        if (kind is not null && QueuesOfKinds?[kind].FirstOrDefault() is { } other)
+        if (QueuesOfKinds?[kind].FirstOrDefault() is { } other)
         {
             throw new ArgumentException(
                 $"This host handles the kind '{kind}' in the queue {other}, and this is the queue {Name}. Nothing was written. "
@@ -125,80 +133,63 @@ public sealed partial class LoomJobs
             );
         }
 
-        if (KnownKinds?.Contains(kind ?? "") == false)
+        if (KnownKinds?.Contains(kind) == false)
         {
             throw new ArgumentException(
-                $"This host has no handler in the queue {Name} for {(kind is null ? "jobs without a kind" : $"the kind '{kind}'")}. Nothing was written. "
+                $"This host has no handler in the queue {Name} for the kind '{kind}'. Nothing was written. "
                     + $"It has: {string.Join(", ", KnownKinds.Order(StringComparer.Ordinal))}. Add one with AddJobHandler. If only other servers have it, {escape}."
             );
         }
     }
 
-    private static string IdOf(JobOptions options) => options.Key ?? Guid.CreateVersion7().ToString("N");
-
-    /// <summary>Not nested: the branch of the whole transaction survives a retry, and its results do not (P2).</summary>
-    private async ValueTask<EnqueueResult> SendAsync((string Id, Transaction Enqueue) job, CancellationToken token) =>
-        new() { Id = job.Id, WasAdded = (await run(job.Enqueue, token).ConfigureAwait(false)).Succeeded };
-
-    /// <summary>A job without a delay is due at once, whatever the date is.</summary>
-    private bool LacksDateFor(JobOptions? options) => options?.Delay > TimeSpan.Zero && LacksDate;
-
-    /// <summary>A store that has heard its quorum knows the date of the cluster (T6).</summary>
-    private async ValueTask LearnDateAsync(CancellationToken token) =>
-        await Store.ReadBarrierAsync(token).ConfigureAwait(false);
-
-    private async ValueTask<EnqueueResult> SendDatedAsync(Func<(string, Transaction)> build, CancellationToken token)
-    {
-        // Wrong arguments are refused before the wait.
-        _ = build();
-        await LearnDateAsync(token).ConfigureAwait(false);
-        return await SendAsync(build(), token).ConfigureAwait(false);
-    }
-
     /// <summary>The enqueue as a value.</summary>
-    internal (string Id, Transaction Enqueue) NewJob(ReadOnlyMemory<byte> payload, JobOptions? options)
+    internal NewJob Prepare<T>(T payload, JobOptions? options)
     {
-        options ??= JobOptions.Default;
-        JobRecord record = options.ToRecord(time.GetUtcNow());
-        RequireKnown(options.Kind);
-        string id = IdOf(options);
-        return (
-            id,
-            options.Key is null ? JobWrites.Enqueue(Keys, id, record, payload)
-            : options.Replace ? JobWrites.Replace(Keys, id, record, payload)
-            : JobWrites.EnqueueKeyed(Keys, id, record, payload)
-        );
+        options = JobKindAttribute.Add<T>(options);
+        RequireKnown(options.Kind!);
+        return NewJob.Of(options.Key, options.ToRecord(time.GetUtcNow()), ToBytes(payload));
     }
 
-    private (string Id, Transaction Enqueue) NewGraph(JobGraph graph, JobOptions? options)
+    /// <summary>A store that has not heard its quorum has only the date of this machine (T6). A job without times needs none.</summary>
+    private bool LacksDateFor(JobOptions? options) =>
+        (options?.Delay > TimeSpan.Zero || options?.Deadline is not null)
+        && store is not null
+        && !StoreTime.IsAgreed(time);
+
+    private List<Operation> AddOf(NewJob job, StoredJob? old) => JobWrites.Add(Keys, job, old, job.Record.CreatedAt);
+
+    private List<Operation>? ReplaceOf(NewJob job, StoredJob? old) =>
+        old is { Record.AwaitsUndo: true } ? null : [JobWrites.MarkAsEnqueue(Keys, job.Id), .. AddOf(job, old)];
+
+    /// <summary>
+    /// A job with a key goes alone: the branch of a whole transaction survives a retry, and its results do not (P2). So
+    /// does one with an order, which an entry that is sent later must not pass.
+    /// </summary>
+    private async ValueTask<bool> AddAsync(NewJob job, CancellationToken token)
     {
-        ArgumentNullException.ThrowIfNull(graph);
-        graph.RequireJsonOptions(JsonOptions);
-        options ??= JobOptions.Default;
-        if (options is not { Replace: false, ConcurrencyKey: null })
+        Transaction add = JobWrites.AddIfFree(Keys, job);
+        if (job.HasKey || job.Record.OrderKey is not null || TransactionReads.Current is not null)
         {
-            throw new ArgumentException(
-                "A graph takes neither Replace nor a ConcurrencyKey. Nothing was written. Its steps may have a ConcurrencyKey.",
-                nameof(options)
-            );
+            return (await run(add, token).ConfigureAwait(false)).Succeeded;
         }
 
-        foreach (string? kind in graph.Kinds)
-        {
-            RequireKnown(kind);
-        }
+        token.ThrowIfCancellationRequested();
+        await Shared.RunAsync(add).WaitAsync(token).ConfigureAwait(false);
+        return true;
+    }
 
-        DateTimeOffset now = time.GetUtcNow();
-        JobRecord record = options.ToRecord(now);
-        record = record with { IsGraph = true, State = record.DueAt is null ? JobState.Running : JobState.Waiting };
-        string id = IdOf(options);
-        Transaction own = JobWrites.EnqueueKeyed(Keys, id, record, default);
-        return (
-            id,
-            own with
-            {
-                Success = [.. own.Success, .. JobWrites.ClearSteps(Keys, id), graph.ToWrites(Keys, id, record, now)],
-            }
-        );
+    /// <summary>After a response without results. The entry was applied, so a fault of this read must not say otherwise.</summary>
+    private async ValueTask<bool> IsStoredAsync(NewJob job, CancellationToken token)
+    {
+        try
+        {
+            return !job.HasKey
+                || (await Reads.JobAsync(job.Id, [], token).ConfigureAwait(false)).Job?.Record.Nonce
+                    == job.Record.Nonce;
+        }
+        catch (LoomException exception)
+        {
+            throw IdempotentRetry.Unknown(exception);
+        }
     }
 }

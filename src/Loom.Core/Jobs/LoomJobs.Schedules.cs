@@ -15,22 +15,36 @@ public sealed partial class LoomJobs
     /// </summary>
     /// <param name="name">The schedule's name: 1 to 200 characters, without '/'.</param>
     /// <param name="cron">A cron expression as Cronos reads it: five fields, or six with seconds first, or <c>@daily</c>.</param>
-    /// <param name="payload">The payload of each job.</param>
+    /// <param name="payload">The payload of each job. Its type gives their kind.</param>
     /// <param name="options">Time zone, catching up, priority and attempts.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>The schedule as it is stored.</returns>
     /// <exception cref="ArgumentException">The expression or the time zone is wrong, it never falls due, or it has both a day of the month and a day of the week.</exception>
-    public async ValueTask<JobSchedule> ScheduleAsync(
+    public async ValueTask<JobSchedule> ScheduleAsync<T>(
         string name,
         string cron,
-        ReadOnlyMemory<byte> payload = default,
+        T payload,
         JobScheduleOptions? options = null,
         CancellationToken cancellationToken = default
     )
     {
-        JobSchedule asked = Timetable.Checked(name, cron, payload, options, time.GetUtcNow());
-        RequireKnown(asked.Options.Kind);
-        return (await StoreAsync(asked, once: false, cancellationToken).ConfigureAwait(false))!;
+        JobSchedule asked = Timetable.Checked(
+            name,
+            cron,
+            ToBytes(payload),
+            JobScheduleOptions.For<T>(options),
+            time.GetUtcNow()
+        );
+        RequireKnown(asked.Options.Kind!);
+        return (
+            await StoreAsync(
+                    name,
+                    stored => Timetable.Replace(stored, asked, time.GetUtcNow()),
+                    null,
+                    cancellationToken
+                )
+                .ConfigureAwait(false)
+        )!;
     }
 
     /// <summary>Stores a definition unless a host has declared it before (J9).</summary>
@@ -44,8 +58,25 @@ public sealed partial class LoomJobs
             schedule.Options,
             time.GetUtcNow()
         );
-        return await StoreAsync(asked, once: true, token).ConfigureAwait(false) is { } stored
-            && Timetable.HashOf(stored) == Timetable.HashOf(asked);
+        string hash = Timetable.HashOf(asked);
+        return await StoreAsync(asked.Name, old => Timetable.Replace(old, asked, time.GetUtcNow()), hash, token)
+                .ConfigureAwait(false)
+                is { } stored
+            && Timetable.HashOf(stored) == hash;
+    }
+
+    /// <summary>Pauses one schedule, or ends its pause. The times that pass meanwhile are left out.</summary>
+    /// <returns>False: there is no such schedule.</returns>
+    public async ValueTask<bool> SetSchedulePausedAsync(
+        string name,
+        bool isPaused,
+        CancellationToken cancellationToken = default
+    )
+    {
+        JobKeys.CheckName(name, "schedule");
+        JobSchedule? Change(JobSchedule? stored) =>
+            stored is null ? null : Timetable.Paused(stored, isPaused, time.GetUtcNow());
+        return await StoreAsync(name, Change, null, cancellationToken).ConfigureAwait(false) is not null;
     }
 
     /// <summary>Removes a schedule. The jobs that it has enqueued stay.</summary>
@@ -58,21 +89,15 @@ public sealed partial class LoomJobs
     }
 
     /// <summary>The queue's schedules, by name.</summary>
-    public async ValueTask<IReadOnlyList<JobSchedule>> ListSchedulesAsync(CancellationToken cancellationToken = default)
-    {
-        List<JobSchedule> all = [];
-        await foreach (
-            RangeResult page in Reads.PagesAsync(Keys.Schedule.All, 0, cancellationToken).ConfigureAwait(false)
-        )
-        {
-            all.AddRange(
-                page.Pairs.Select(pair => Timetable.Read(Keys.Schedule.IdOf(pair.Key), pair.Value))
-                    .OfType<JobSchedule>()
-            );
-        }
-
-        return all;
-    }
+    public async ValueTask<IReadOnlyList<JobSchedule>> ListSchedulesAsync(
+        CancellationToken cancellationToken = default
+    ) =>
+        await Reads
+            .PairsAsync(Keys.Schedule.All, cancellationToken)
+            .Select(pair => Timetable.Read(Keys.Schedule.IdOf(pair.Key), pair.Value))
+            .OfType<JobSchedule>()
+            .ToListAsync(cancellationToken)
+            .ConfigureAwait(false);
 
     /// <summary>The write that enqueues a job of a schedule now. Null: there is no such schedule.</summary>
     internal async ValueTask<Transaction?> PrepareTriggerAsync(string name, CancellationToken token)
@@ -83,10 +108,14 @@ public sealed partial class LoomJobs
             : null;
     }
 
-    /// <summary>Returns the schedule as it is stored afterwards.</summary>
-    private async ValueTask<JobSchedule?> StoreAsync(JobSchedule asked, bool once, CancellationToken token)
+    /// <summary>Returns the schedule as it is stored afterwards. With the hash of a declaration, it stores that only once.</summary>
+    private async ValueTask<JobSchedule?> StoreAsync(
+        string name,
+        Func<JobSchedule?, JobSchedule?> change,
+        string? hash,
+        CancellationToken token
+    )
     {
-        (string name, string hash) = (asked.Name, Timetable.HashOf(asked));
         for (int tries = 0; tries < MaxTries; tries++)
         {
             TransactionResult read = await run(new([], [Keys.Schedule.Get(name), Keys.Declared.Get(name)], []), token)
@@ -95,9 +124,9 @@ public sealed partial class LoomJobs
             JobSchedule? stored = pair is null ? null : Timetable.Read(name, pair.Value);
 
             // Only after the read does a store that has just opened know the date of the cluster (T6).
-            JobSchedule wanted = Timetable.Replace(stored, asked, time.GetUtcNow());
+            JobSchedule? wanted = change(stored);
             string[] earlier = declared is null ? [] : Encoding.ASCII.GetString(declared.Value.Span).Split(' ');
-            if (once ? earlier.Contains(hash) : wanted == stored)
+            if (wanted is null || (hash is null ? wanted == stored : earlier.Contains(hash)))
             {
                 return stored;
             }
@@ -109,7 +138,7 @@ public sealed partial class LoomJobs
                     ModRevision(Keys.Schedule[name]) == (pair?.ModRevision ?? default),
                     ModRevision(Keys.Declared[name]) == (declared?.ModRevision ?? default),
                 ],
-                once ? [put, Keys.Declared.Put(name, all)] : [put],
+                hash is null ? [put] : [put, Keys.Declared.Put(name, all)],
                 []
             );
             if ((await run(write, token).ConfigureAwait(false)).Succeeded)
@@ -118,6 +147,6 @@ public sealed partial class LoomJobs
             }
         }
 
-        throw KeepsChanging($"The schedule {name}");
+        throw JobErrors.KeepsChanging($"The schedule {name}", MaxTries);
     }
 }

@@ -1,13 +1,13 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Loom.Store.Jobs;
-using Loom.Store.Model;
+using Loom.Store.Records;
 
 namespace Loom.Store;
 
 /// <summary>
 /// A queue of jobs in the store, with its workers. Jobs outlive the server and the datacenter that run them: another
-/// worker takes them over, and goes on from their last progress. Safe from any thread; it owns nothing.
+/// worker takes them over, and goes on from their last step. Safe from any thread; it owns nothing.
 /// </summary>
 /// <remarks>
 /// Durability: a change that returned is flushed on a majority of voters. Reads are linearizable.
@@ -16,11 +16,6 @@ namespace Loom.Store;
 /// </remarks>
 public sealed partial class LoomJobs
 {
-    // A change is tried again only when a worker began or ended the job between its read and its write.
-    private const int MaxTries = 100;
-
-    private static readonly TimeSpan LookAgain = TimeSpan.FromSeconds(10);
-
     private readonly TransactionRunner run;
     private readonly TimeProvider time;
 
@@ -57,38 +52,60 @@ public sealed partial class LoomJobs
 
     internal TimeProvider Time => time;
 
-    internal JsonSerializerOptions? JsonOptions => store?.JsonOptions;
-
     internal JobKeys Keys { get; }
 
     internal JobReads Reads { get; }
 
     internal Model.StoreHistory History => store?.History() ?? Model.StoreHistory.Endless;
 
-    /// <summary>The store has not heard its cluster yet, so its date is only that of this machine.</summary>
-    private bool LacksDate => store is not null && !StoreTime.IsAgreed(time);
+    private SharedEntries Shared => LazyInitializer.EnsureInitialized(ref field, () => new(run));
 
     private ILoomStore Store => store ?? throw new InvalidOperationException("This call needs a store.");
 
-    /// <summary>The names of all queues that hold a job or a schedule.</summary>
+    /// <summary>The names of all queues that hold a job, a schedule or a worker.</summary>
     public static ValueTask<IReadOnlyList<string>> NamesAsync(
         ILoomStore store,
         CancellationToken cancellationToken = default
-    ) => NamesAsync(RunnerOf(store), cancellationToken);
+    ) => JobReads.QueuesAsync(RunnerOf(store), cancellationToken);
 
-    internal static ValueTask<IReadOnlyList<string>> NamesAsync(
-        TransactionRunner run,
+    /// <summary>Runs jobs until it is stopped, <see cref="JobWorkerOptions.Concurrency"/> at a time. A host does this by itself.</summary>
+    /// <param name="handler">
+    /// Does one job. If it returns, the job is completed. If it throws, the attempt has failed. Its token is cancelled
+    /// when the job is cancelled or lost, or <see cref="JobWorkerOptions.DrainTimeout"/> after a stop. It must throw then,
+    /// not return. After a stop, any exception gives the job back, and the attempt does not count.
+    /// </param>
+    /// <param name="options">Kinds, concurrency, lease, retries and logging.</param>
+    /// <param name="cancellationToken">Stops the worker. The task then ends without an error, when all handlers have.</param>
+    /// <exception cref="LoomException">The member has stopped, or the user may not use the queue.</exception>
+    public Task RunAsync(
+        Func<JobClaim, CancellationToken, Task> handler,
+        JobWorkerOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => JobReads.QueuesAsync(run, cancellationToken);
+    )
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        return RunUntilAsync(
+            (job, token) => job.Run.DriveAsync(() => handler(job, token)),
+            options,
+            cancellationToken,
+            CancellationToken.None
+        );
+    }
+
+    /// <summary>Runs the handler for each job, with the default options, until the token is cancelled.</summary>
+    [OverloadResolutionPriority(-1)]
+    public Task RunAsync(Func<JobClaim, CancellationToken, Task> handler, CancellationToken cancellationToken) =>
+        RunAsync(handler, options: null, cancellationToken);
 
     /// <summary>A job with its payload and progress. Null: the queue does not know it, or not any more.</summary>
     public async ValueTask<JobDetails?> GetAsync(string id, CancellationToken cancellationToken = default)
     {
         JobKeys.CheckId(id, nameof(id));
-        return (await ReadAsync(id, cancellationToken).ConfigureAwait(false)).Job;
+        (StoredJob? job, _, _) = await Reads.JobAsync(id, [], cancellationToken).ConfigureAwait(false);
+        return await DetailsAsync(job, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Waits until a job or a graph has ended: done, dead or cancelled. It goes on through a change of leader.</summary>
+    /// <summary>Waits until a job has ended: done, dead or cancelled. It goes on through a change of leader.</summary>
     /// <param name="id">The job's id.</param>
     /// <param name="cancellationToken">Stops the waiting. The job goes on.</param>
     /// <returns>The job with its result. Null: the queue does not know it, or not any more.</returns>
@@ -99,92 +116,156 @@ public sealed partial class LoomJobs
         {
             try
             {
-                (JobDetails? job, Revision revision) = await ReadAsync(id, cancellationToken).ConfigureAwait(false);
-                if (job?.Info.State is not (JobState.Waiting or JobState.Running))
+                (StoredJob? job, _, Revision revision) = await Reads
+                    .JobAsync(id, [], cancellationToken)
+                    .ConfigureAwait(false);
+                if (job is { Record.IsOpen: true })
                 {
-                    return job;
+                    IAsyncEnumerable<WatchBatch> changes = Store.WatchAsync(
+                        KeyRange.Single(job.Key),
+                        revision.Next,
+                        cancellationToken
+                    );
+                    await changes.AnyAsync(batch => batch.Events.Count > 0, cancellationToken).ConfigureAwait(false);
                 }
-
-                await WaitForEndAsync(id, revision, cancellationToken).ConfigureAwait(false);
+                else if (
+                    await DetailsAsync(job, cancellationToken).ConfigureAwait(false)
+                    is not { Info.EndedAt: null }
+                        and var ended
+                )
+                {
+                    return ended;
+                }
             }
-            catch (LoomException exception) when (QueueView.IsMendedByReading(exception))
+            catch (LoomException exception) when (QueueWatch.IsMendedByReading(exception))
             {
                 await Task.Delay(IdempotentRetry.Pause, cancellationToken).ConfigureAwait(false);
             }
         }
     }
 
-    /// <summary>The steps of a graph at one revision, by id. Empty: the job has none, or is unknown.</summary>
-    public async ValueTask<IReadOnlyList<JobInfo>> ListStepsAsync(
+    /// <summary>The timeline of a job: its steps, waits and children, the oldest first. Empty: it has none, or is unknown.</summary>
+    public async ValueTask<IReadOnlyList<JobStep>> ListStepsAsync(
         string id,
         CancellationToken cancellationToken = default
     )
     {
         JobKeys.CheckId(id, nameof(id));
-        (_, List<StoredJob> steps) = await Reads.GraphAsync(id, cancellationToken).ConfigureAwait(false);
-        return [.. steps.OrderBy(step => step.Id, StringComparer.Ordinal).Select(step => step.ToInfo(Name))];
+        StepEntries entries = new();
+        if (await Reads.JobAsync(id, [], cancellationToken).ConfigureAwait(false) is ({ } job, _, _))
+        {
+            await Reads.StepsAsync(job.Record, entries, cancellationToken).ConfigureAwait(false);
+        }
+
+        return
+        [
+            .. entries.All.OrderBy(step => step.StartedAt).ThenBy(step => step.Order).Select(step => step.ToInfo()),
+        ];
     }
 
-    /// <summary>
-    /// The jobs at one revision, read in pages: those that run or soon may, those that wait longer, then those that
-    /// ended, each by id. Graphs and their steps are among them.
-    /// </summary>
-    /// <param name="state">Only jobs in this state. Default: all.</param>
+    /// <summary>The jobs at one revision, read in pages. The one whose state has changed last comes first.</summary>
+    /// <param name="filter">Default: all. A <see cref="JobState"/> converts to a filter.</param>
     /// <param name="cancellationToken">Stops the reading.</param>
     /// <exception cref="LoomException">Compacted: the revision was compacted between two pages. List again.</exception>
-    public async IAsyncEnumerable<JobInfo> ListAsync(
-        JobState? state = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    public IAsyncEnumerable<JobInfo> ListAsync(
+        JobFilter? filter = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        Reads
+            .JobsAsync(filter ?? new(), newestFirst: true, cancellationToken)
+            .Select(job => job.Record.ToInfo(Name, job.Id));
+
+    /// <summary>The workers whose leases live, by name.</summary>
+    public async ValueTask<IReadOnlyList<JobWorkerInfo>> ListWorkersAsync(
+        CancellationToken cancellationToken = default
+    ) =>
+        await Reads
+            .PairsAsync(Keys.Worker.All, cancellationToken)
+            .Select(JobWorkerInfo.Read)
+            .OrderBy(worker => worker.Name, StringComparer.Ordinal)
+            .ToListAsync(cancellationToken)
+            .ConfigureAwait(false);
+
+    /// <summary>Counts the jobs by state, without reading them. The counts are those of <see cref="ListAsync"/>.</summary>
+    public async ValueTask<JobQueueStatus> GetStatusAsync(CancellationToken cancellationToken = default)
+    {
+        JobKeys.Family[] folders = Keys.FoldersOf(state: null);
+        Operation[] reads = [.. folders.Select(one => JobReads.Count(one.All)), new RangeOperation(Keys.Control.All)];
+        RangeResult[] read =
+        [
+            .. (await run(new([], reads, []), cancellationToken).ConfigureAwait(false)).Results.Cast<RangeResult>(),
+        ];
+        long Count(JobState state) => folders.Zip(read).Sum(one => one.First.State == state ? one.Second.Count : 0);
+        QueueControl control = read[^1]
+            .Pairs.Aggregate(new QueueControl(), (all, pair) => all.With(Keys.Control.IdOf(pair.Key), pair));
+        return new JobQueueStatus
+        {
+            Waiting = Count(JobState.Waiting),
+            Running = Count(JobState.Running),
+            Done = Count(JobState.Done),
+            Dead = Count(JobState.Dead),
+            Cancelled = Count(JobState.Cancelled),
+            IsPaused = control.IsPaused,
+            Limit = control.MostAtOnce,
+            Rate = control.MostInPeriod,
+        };
+    }
+
+    internal JobWorker OpenWorker(JobWorkerOptions? options = null) =>
+        new(Store, this, (options ?? new JobWorkerOptions()).Checked());
+
+    /// <summary>For a host, which cannot wait for its handlers for ever.</summary>
+    internal async Task RunUntilAsync(
+        Func<JobClaim, CancellationToken, Task> handler,
+        JobWorkerOptions? options,
+        CancellationToken stop,
+        CancellationToken abandon
     )
     {
-        await foreach (
-            StoredJob job in Reads.JobsAsync(state, family => family.All, 0, cancellationToken).ConfigureAwait(false)
+        JobWorker worker = OpenWorker(options);
+        await using (worker.ConfigureAwait(false))
+        {
+            await new JobRunner(worker, handler, abandon).RunAsync(stop).ConfigureAwait(false);
+        }
+    }
+
+    internal ReadOnlyMemory<byte> ToBytes<T>(T payload) => StoreJson.Of<T>(store?.JsonOptions).Write(payload);
+
+    private static TransactionRunner RunnerOf(ILoomStore store)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        return (transaction, token) =>
+            transaction.IsReadOnly && TransactionReads.OfDecorator(store) is { } reads
+                ? reads.TransactAsync(store, transaction)
+                : store.TransactAsync(transaction, null, token);
+    }
+
+    /// <summary>The job is read again with its data, if it may have any.</summary>
+    private async ValueTask<JobDetails?> DetailsAsync(StoredJob? job, CancellationToken token)
+    {
+        OperationResult[] data = [];
+        while (
+            data is []
+            && job?.Record
+                is ({ HasPayload: true } or { HasProgress: true } or { State: JobState.Running })
+                    and var first
         )
         {
-            yield return job.ToInfo(Name);
-        }
-    }
-
-    private static LoomException KeepsChanging(string what) =>
-        new(
-            LoomErrorCode.Overloaded,
-            $"{what} changed {MaxTries} times between a read and the write. Outcome of this write: not applied. Try again."
-        );
-
-    private async ValueTask<(JobDetails? Job, Revision Revision)> ReadAsync(string id, CancellationToken token)
-    {
-        (StoredJob? job, OperationResult[] data, Revision revision) = await Reads
-            .JobAsync(id, [Keys.Payload.Get(id), Keys.Progress.Get(id)], token)
-            .ConfigureAwait(false);
-        if (job is null)
-        {
-            return (null, revision);
+            JobKeys.Family keys = Keys.DataOf(first);
+            (job, data, _) = await Reads
+                .JobAsync(job!.Id, [keys.Get(JobWrites.Payload), keys.Get(JobWrites.Progress)], token)
+                .ConfigureAwait(false);
+            data = job?.Record.Nonce == first.Nonce ? data : [];
         }
 
-        JobDetails details = new(job.ToInfo(Name), JobReads.PairOf(data[0])?.Value ?? default, default)
-        {
-            JsonOptions = JsonOptions,
-        };
-        ReadOnlyMemory<byte> saved = JobReads.PairOf(data[1])?.Value ?? default;
-        return (
-            job.State == JobState.Done ? details with { Result = saved } : details with { Progress = saved },
-            revision
-        );
-    }
-
-    /// <summary>A job that is purged leaves no record, so the wait also ends by time.</summary>
-    private async Task WaitForEndAsync(string id, Revision after, CancellationToken token)
-    {
-        using CancellationTokenSource limited = CancellationTokenSource.CreateLinkedTokenSource(token);
-        limited.CancelAfter(LookAgain);
-        try
-        {
-            KeyRange record = KeyRange.Single(Keys.Ended[id]);
-            await foreach (WatchBatch _ in Store.WatchAsync(record, after.Next, limited.Token).ConfigureAwait(false))
+        ReadOnlyMemory<byte>? Stored(int place) =>
+            data is [_, _] && job!.State != JobState.Done ? JobReads.PairOf(data[place])?.Value : null;
+        return job is null
+            ? null
+            : new(job.Record.ToInfo(Name, job.Id), Stored(0) ?? job.Record.Payload, Stored(1) ?? default)
             {
-                return;
-            }
-        }
-        catch (OperationCanceledException) when (!token.IsCancellationRequested) { }
+                Result = job.Record.Result,
+                JsonOptions = store?.JsonOptions,
+            };
     }
 }

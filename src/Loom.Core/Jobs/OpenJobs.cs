@@ -1,79 +1,49 @@
 namespace Loom.Store.Jobs;
 
-/// <summary>One open job as a worker's replica knew it.</summary>
-internal sealed record OpenJob(string Id, JobRecord Record, long CreateRevision, long ModRevision)
-{
-    /// <summary>Its concurrency key, if it has one, lets it run.</summary>
-    public bool IsAdmitted { get; set; } = Record.ConcurrencyKey is null;
-
-    /// <summary>A job whose worker has just died is not begun yet, so any worker may note that death.</summary>
-    public bool NeedsIdleWorker => Record.RunsAlone && Record.State != JobState.Running;
-
-    /// <summary>A step is as old as its graph.</summary>
-    public long Turn => Record.Turn > 0 ? Record.Turn : CreateRevision;
-
-    public static int ByAge(OpenJob x, OpenJob y) =>
-        x.CreateRevision != y.CreateRevision ? x.CreateRevision.CompareTo(y.CreateRevision)
-        : x.Record.Sequence != y.Record.Sequence ? x.Record.Sequence.CompareTo(y.Record.Sequence)
-        : string.CompareOrdinal(x.Id, y.Id);
-}
-
 /// <summary>
-/// A queue's open jobs and their claims, in the order in which they should run. It mirrors keys of the store, so the
-/// store's quota bounds it. Not safe from several threads.
+/// The jobs of a queue that are ready or run, and the order in which the ready ones should begin. It mirrors keys of the
+/// store, so the store's quota bounds it. Not safe from several threads.
 /// </summary>
-/// <param name="kinds">The kinds that the worker claims; null: all.</param>
-internal sealed class OpenJobs(IReadOnlyCollection<string>? kinds)
+/// <param name="isForWorker">Whether this worker may claim a job now. If not, its caller offers the job again later.</param>
+internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
 {
+    public static readonly Comparer<StoredJob> ByAge = Comparer<StoredJob>.Create(CompareAge);
+    public static readonly Comparer<StoredJob> ByTurn = Comparer<StoredJob>.Create(CompareTurn);
+
     // A busy worker takes no other job for so long in each period, to become idle for a job that must run alone.
     // Without an end, one long job would stop the whole queue.
     private static readonly TimeSpan HoldBack = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan HoldBackPeriod = TimeSpan.FromMinutes(10);
 
-    private readonly Dictionary<string, OpenJob> jobs = [];
-    private readonly Dictionary<string, long> claims = [];
-    private readonly SortedSet<OpenJob> due = new(Comparer<OpenJob>.Create(ByTurn));
-    private readonly SortedSet<OpenJob> dueAlone = new(Comparer<OpenJob>.Create(ByTurn));
-    private readonly SortedSet<OpenJob> later = new(Comparer<OpenJob>.Create(ByTime));
-    private readonly ConcurrencyKeys concurrency = new();
+    private readonly Dictionary<string, StoredJob> jobs = [];
+    private readonly SortedSet<StoredJob> due = new(ByTurn);
+    private readonly SortedSet<StoredJob> dueAlone = new(ByTurn);
+    private readonly SortedSet<StoredJob> later = new(Comparer<StoredJob>.Create(CompareTime));
 
-    public int Count => jobs.Count;
+    public KeyLimits Limits { get; } = new();
 
-    public int Claims => claims.Count;
+    public int Running { get; private set; }
 
-    /// <summary>The create revision of a job's claim; 0: it has none.</summary>
-    public long ClaimOf(string id) => claims.GetValueOrDefault(id);
+    public IEnumerable<StoredJob> All => jobs.Values;
 
-    /// <summary>Null: the job is not open any more.</summary>
-    public void SetJob(string id, OpenJob? job)
+    public StoredJob? Find(string id) => jobs.GetValueOrDefault(id);
+
+    /// <summary>Null: the job is neither ready nor running any more.</summary>
+    public void Set(string id, StoredJob? job)
     {
-        if (jobs.Remove(id, out OpenJob? old))
+        if (jobs.Remove(id, out StoredJob? old))
         {
+            Running -= old.State == JobState.Running ? 1 : 0;
             Withdraw(old);
-            concurrency.Remove(old);
+            Limits.Remove(old);
         }
 
         if (job is not null)
         {
             jobs[id] = job;
-            concurrency.Add(job);
+            Running += job.State == JobState.Running ? 1 : 0;
+            Limits.Add(job);
             Offer(job);
-        }
-    }
-
-    /// <summary>0: the claim has ended. If the job is still open then, it is free to be taken over.</summary>
-    public void SetClaim(string id, long createRevision)
-    {
-        jobs.TryGetValue(id, out OpenJob? job);
-        if (createRevision == 0)
-        {
-            claims.Remove(id);
-            Offer(job);
-        }
-        else
-        {
-            claims[id] = createRevision;
-            Withdraw(job);
         }
     }
 
@@ -83,9 +53,9 @@ internal sealed class OpenJobs(IReadOnlyCollection<string>? kinds)
     /// <param name="skip">Passes over so many jobs, but never to a lower priority.</param>
     /// <param name="isIdle">The worker may take a job that must run alone.</param>
     /// <param name="next">When the result may change although no job does.</param>
-    public OpenJob[] Take(DateTimeOffset now, int most, int skip, bool isIdle, out DateTimeOffset? next)
+    public List<TakenJob> Take(DateTimeOffset now, int most, int skip, bool isIdle, out DateTimeOffset? next)
     {
-        concurrency.Admit(Offer);
+        Limits.Reconsider(Offer);
         while (later.Min is { } first && first.Record.DueAt <= now)
         {
             later.Remove(first);
@@ -93,63 +63,87 @@ internal sealed class OpenJobs(IReadOnlyCollection<string>? kinds)
         }
 
         next = later.Min?.Record.DueAt;
-        if (dueAlone.Min is { } alone)
+        List<TakenJob> taken = [];
+        while (isIdle && taken.Count == 0 && dueAlone.Min is { } alone)
         {
-            if (isIdle)
-            {
-                dueAlone.Remove(alone);
-                return [alone];
-            }
+            TryTake(alone, taken);
+        }
 
-            long waited = Math.Abs((now - (alone.Record.DueAt ?? alone.Record.CreatedAt)).Ticks);
-            DateTimeOffset until = now + HoldBack - TimeSpan.FromTicks(waited % HoldBackPeriod.Ticks);
-            if (until > now)
+        if (taken.Count == 0 && HeldBackUntil(now) is { } until)
+        {
+            next = next < until ? next : until;
+        }
+        else if (taken.Count == 0)
+        {
+            for (; taken.Count < most && due.Min is { Record.Priority: var priority }; skip = 0)
             {
-                next = next < until ? next : until;
-                return [];
+                int wanted = most - taken.Count;
+                int equal = skip == 0 ? 0 : due.Take(skip + wanted).Count(job => job.Record.Priority == priority);
+                Array.ForEach([.. due.Skip(equal - wanted).Take(wanted)], job => TryTake(job, taken));
             }
         }
 
-        int priority = due.Min?.Record.Priority ?? 0;
-        int passed =
-            skip == 0 ? 0 : due.Take(skip + most).TakeWhile(job => job.Record.Priority == priority).Count() - most;
-        OpenJob[] chosen = [.. due.Skip(passed).Take(most)];
-        Array.ForEach(chosen, job => due.Remove(job));
-        return chosen;
+        return taken;
     }
 
-    /// <summary>Puts a job into the line, unless it has changed, is claimed, or is not for this worker.</summary>
-    public void Offer(OpenJob? job)
+    /// <summary>Puts a job into the line, if it is ready and for this worker.</summary>
+    public void Offer(StoredJob? job)
     {
-        if (
-            job is { IsAdmitted: true }
-            && ReferenceEquals(jobs.GetValueOrDefault(job.Id), job)
-            && !claims.ContainsKey(job.Id)
-            && kinds?.Contains(job.Record.Kind ?? "") != false
-        )
+        if (job is { State: JobState.Waiting } && isForWorker(job))
         {
             Withdraw(job);
             (job.Record.DueAt is null ? DueOf(job) : later).Add(job);
         }
     }
 
-    private static int ByTurn(OpenJob x, OpenJob y) =>
-        x.Record.Priority != y.Record.Priority ? y.Record.Priority.CompareTo(x.Record.Priority)
-        : x.Turn != y.Turn ? x.Turn.CompareTo(y.Turn)
-        : OpenJob.ByAge(x, y);
+    private static int CompareAge(StoredJob x, StoredJob y) =>
+        x.Record.Turn != y.Record.Turn ? x.Record.Turn.CompareTo(y.Record.Turn)
+        : x.Record.Sequence != y.Record.Sequence ? x.Record.Sequence.CompareTo(y.Record.Sequence)
+        : string.CompareOrdinal(x.Id, y.Id);
 
-    private static int ByTime(OpenJob x, OpenJob y) =>
+    /// <summary>A job that has begun goes first. So a backlog ends job by job, and does not fill the quota half done (J5).</summary>
+    private static int CompareTurn(StoredJob x, StoredJob y) =>
+        x.Record.Priority != y.Record.Priority ? y.Record.Priority.CompareTo(x.Record.Priority)
+        : IsChild(x) != IsChild(y) ? IsChild(y).CompareTo(IsChild(x))
+        : CompareAge(x, y);
+
+    private static bool IsChild(StoredJob job) => job.Record.ParentData is not null;
+
+    private static int CompareTime(StoredJob x, StoredJob y) =>
         x.Record.DueAt != y.Record.DueAt
             ? Nullable.Compare(x.Record.DueAt, y.Record.DueAt)
             : string.CompareOrdinal(x.Id, y.Id);
 
-    private SortedSet<OpenJob> DueOf(OpenJob job) => job.NeedsIdleWorker ? dueAlone : due;
-
-    private void Withdraw(OpenJob? job)
+    private DateTimeOffset? HeldBackUntil(DateTimeOffset now)
     {
-        if (job is not null && !DueOf(job).Remove(job) && job.Record.DueAt is not null)
+        if (dueAlone.Min?.Record is not { } alone)
+        {
+            return null;
+        }
+
+        long waited = Math.Abs((now - (alone.DueAt ?? alone.CreatedAt)).Ticks) % HoldBackPeriod.Ticks;
+        return waited < HoldBack.Ticks ? now + HoldBack - TimeSpan.FromTicks(waited) : null;
+    }
+
+    private void TryTake(StoredJob job, List<TakenJob> taken)
+    {
+        DueOf(job).Remove(job);
+        if (Limits.TryEnter(job) is { } slot)
+        {
+            taken.Add(new TakenJob(job, slot));
+        }
+    }
+
+    private SortedSet<StoredJob> DueOf(StoredJob job) => job.Record.RunsAlone ? dueAlone : due;
+
+    private void Withdraw(StoredJob job)
+    {
+        if (job.State == JobState.Waiting && !DueOf(job).Remove(job) && job.Record.DueAt is not null)
         {
             later.Remove(job);
         }
     }
 }
+
+/// <summary>A job that a worker is about to claim, with a free slot of its concurrency key.</summary>
+internal readonly record struct TakenJob(StoredJob Job, int Slot);

@@ -1,48 +1,56 @@
-using System.Buffers.Text;
+using Loom.Store.Model;
 
 namespace Loom.Store.Jobs;
 
 /// <summary>The live keys of a queue at one revision, without its timers. Not safe from several threads.</summary>
-internal sealed class QueueMirror(JobKeys keys, IReadOnlyCollection<string>? kinds)
+internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<StoredJob, bool> isForWorker)
 {
-    public OpenJobs Jobs { get; } = new(kinds);
-
-    public Dictionary<string, (JobSchedule Schedule, long ModRevision)> Schedules { get; } = [];
+    public StoreHistory History => history;
 
     public long Revision { get; set; }
 
-    public bool IsPaused { get; private set; }
+    /// <summary>How many keys it mirrors.</summary>
+    public int Count { get; set; }
 
-    /// <summary>When the queue's limit was last written, by a caller or by a claim; 0: it has none.</summary>
-    public long LimitRevision { get; private set; }
+    public OpenJobs Jobs { get; } = new(isForWorker);
 
-    /// <summary>How many more jobs the queue lets begin.</summary>
-    public int Free =>
-        IsPaused ? 0
-        : LimitRevision == 0 ? int.MaxValue
-        : limit - Jobs.Claims;
+    public QueueControl Control { get; private set; } = new();
 
-    private int limit;
+    public Dictionary<string, (JobSchedule Schedule, long ModRevision)> Schedules { get; } = [];
 
-    /// <summary>Bytes that no queue wrote read as a limit of 1.</summary>
-    public static int LimitOf(KeyValue pair) =>
-        Utf8Parser.TryParse(pair.Value.Span, out int most, out _) && most > 0 ? most : 1;
+    /// <summary>The ids of the workers whose leases live.</summary>
+    public HashSet<long> Workers { get; } = [];
 
-    /// <summary>Returns the job's id if the key is a claim.</summary>
+    /// <summary>The ids of the jobs that have a key in <see cref="JobKeys.Wake"/>.</summary>
+    public HashSet<string> Woken { get; } = [];
+
+    /// <summary>Returns the id of the job that this change is about, if there is one.</summary>
     public string? Set(KeyValue pair, bool exists)
     {
-        if (keys.Claim.IdOf(pair.Key) is { } claimed)
+        if ((keys.Ready.Has(pair.Key) ? keys.Ready : keys.Running) is var folder && folder.IdOf(pair.Key) is { } id)
         {
-            Jobs.SetClaim(claimed, exists ? pair.CreateRevision.Number : 0);
-            return claimed;
+            // The job may be in the other folder already.
+            if (exists || Jobs.Find(id)?.Folder == folder)
+            {
+                Jobs.Set(id, exists ? StoredJob.Of(keys, folder, id, pair) : null);
+            }
+
+            return id;
         }
 
-        if (keys.Open.IdOf(pair.Key) is { } id)
+        if (keys.Wake.IdOf(pair.Key)?.Split('\t') is [var woken, _])
         {
-            OpenJob? job = exists
-                ? new(id, JobRecord.Read(pair.Value), pair.CreateRevision.Number, pair.ModRevision.Number)
-                : null;
-            Jobs.SetJob(id, job);
+            _ = exists ? Woken.Add(woken) : Woken.Remove(woken);
+            return woken;
+        }
+
+        if (keys.Order.IdOf(pair.Key) is { } order)
+        {
+            Jobs.Limits.SetParked(order, exists);
+        }
+        else if (JobKeys.WorkerOf(keys.Worker.IdOf(pair.Key)) is { } worker)
+        {
+            _ = exists ? Workers.Add(worker) : Workers.Remove(worker);
         }
         else if (keys.Schedule.IdOf(pair.Key) is { } name)
         {
@@ -52,13 +60,9 @@ internal sealed class QueueMirror(JobKeys keys, IReadOnlyCollection<string>? kin
                 Schedules[name] = (schedule, pair.ModRevision.Number);
             }
         }
-        else if (pair.Key.Span.SequenceEqual(keys.Paused))
+        else
         {
-            IsPaused = exists;
-        }
-        else if (pair.Key.Span.SequenceEqual(keys.Limit))
-        {
-            (limit, LimitRevision) = exists ? (LimitOf(pair), pair.ModRevision.Number) : (0, 0);
+            Control = Control.With(keys.Control.IdOf(pair.Key), exists ? pair : null);
         }
 
         return null;

@@ -11,8 +11,7 @@ internal static class QueueSurvey
     // So many open jobs, and so many timers, are read to find a job that is due.
     private const int Sample = 20;
 
-    public static TransactionRunner Local(ILoomStore store) =>
-        (read, token) => store.TransactAsync(read, ReadConsistency.Local, token);
+    public static TransactionRunner Local(ILoomStore store) => JobReads.RunnerOf(store, ReadConsistency.Local);
 
     /// <summary>As <c>LoomJobs.NamesAsync</c>, but with a bound.</summary>
     public static (List<string> Names, bool More) NamesOf(ILoomLocalStore store)
@@ -70,7 +69,7 @@ internal static class QueueSurvey
     public static async Task<QueueReport> OfAsync(ILoomLocalStore store, LoomJobs queue, CancellationToken token)
     {
         JobQueueStatus status = await queue.GetStatusAsync(token).ConfigureAwait(false);
-        bool isIdle = status is { Waiting: > 0, Running: 0, IsPaused: false };
+        bool isIdle = status is { Waiting: > 0, Running: 0, IsPaused: false, Rate: null };
         return new QueueReport
         {
             Name = queue.Name,
@@ -98,19 +97,18 @@ internal static class QueueSurvey
         JobRecord[] records =
         [
             .. store
-                .Range(new(keys.Open.All) { Limit = Sample })
+                .Range(new(keys.Ready.All) { Limit = Sample })
                 .Pairs.Concat(parked)
                 .Select(pair => JobRecord.Read(pair.Value)),
         ];
 
-        // No worker may take a job while an earlier one of its concurrency key waits for its next attempt.
-        HashSet<string?> heldUp =
-        [
-            .. records.Where(record => record.DueAt > now).Select(record => record.ConcurrencyKey),
-        ];
+        // No worker may take a job while an earlier one of its order waits.
+        HashSet<string?> heldUp = [.. records.Where(record => record.DueAt > now).Select(record => record.OrderKey)];
         return records
-            .Where(record => record.ConcurrencyKey is null || !heldUp.Contains(record.ConcurrencyKey))
-            .Select(record => (now - (record.DueAt ?? record.CreatedAt)).TotalSeconds)
+            .Where(record =>
+                record.OrderKey is not { } key || !(heldUp.Contains(key) || store.Get(keys.Order[key]) is not null)
+            )
+            .Select(record => (now - (record.DueSince ?? record.CreatedAt)).TotalSeconds)
             .Append(0)
             .Max();
     }

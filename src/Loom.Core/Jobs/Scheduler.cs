@@ -34,20 +34,16 @@ internal sealed class Scheduler(WorkerParts worker)
             due.Add(write, one);
         }
 
-        try
+        LoomException?[] refusals = await Task.WhenAll(due.Keys.Select(SendAsync))
+            .WaitAsync(stop)
+            .ConfigureAwait(false);
+        foreach (
+            ((JobSchedule, long) one, LoomException? refusal) in due
+                .Values.Zip(refusals)
+                .Where(one => one.Second is not null)
+        )
         {
-            await JobBatches
-                .RunAsync(
-                    (write, token) => worker.Store.TransactAsync(write, null, token),
-                    due.Keys,
-                    stop,
-                    (fire, refusal) => Refuse(due[fire], refusal, now)
-                )
-                .ConfigureAwait(false);
-        }
-        catch (LoomException exception) when (!exception.MayRetryIfIdempotent)
-        {
-            due.Values.ToList().ForEach(one => Refuse(one, exception, now));
+            Refuse(one, refusal!, now);
         }
 
         return all.Select(NextOf)
@@ -55,6 +51,19 @@ internal sealed class Scheduler(WorkerParts worker)
             .Select(next => (DateTimeOffset?)next)
             .Append(repair.DueAt)
             .Min();
+    }
+
+    private async Task<LoomException?> SendAsync(Transaction write)
+    {
+        try
+        {
+            await worker.Shared.RunAsync(write).ConfigureAwait(false);
+            return null;
+        }
+        catch (LoomException refusal) when (!refusal.MayRetryIfIdempotent)
+        {
+            return refusal;
+        }
     }
 
     private DateTimeOffset NextOf((JobSchedule Schedule, long Revision) one) =>

@@ -1,44 +1,47 @@
-using static Loom.Store.Conditions;
+using Loom.Store.Transactions;
 
 namespace Loom.Store.Jobs;
 
 /// <summary>One job as a read found it.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Record">Its record.</param>
-/// <param name="State">Its state, which for an open job depends on its claim.</param>
-/// <param name="Unchanged">Holds while the record is the one that was read.</param>
-internal sealed record StoredJob(string Id, JobRecord Record, JobState State, Compare Unchanged)
+internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family folder, long created, long modified)
 {
-    /// <summary>It has not ended.</summary>
-    public bool IsOpen => State is JobState.Waiting or JobState.Running;
+    public string Id => id;
 
-    public bool IsParked => ParkedSince > 0;
+    public JobRecord Record => record;
 
-    /// <summary>The revision that parked it; 0: it is not parked.</summary>
-    public long ParkedSince { get; private init; }
+    public JobKeys.Family Folder => folder;
 
-    public static StoredJob Open(string id, KeyValue pair, bool isClaimed) =>
-        new(id, JobRecord.Read(pair.Value), isClaimed ? JobState.Running : JobState.Waiting, Same(pair));
+    public JobState State => record.State;
 
-    /// <summary>The record of a graph says Cancelled while its steps are being cancelled.</summary>
-    public static StoredJob Parked(string id, KeyValue pair)
+    /// <summary>For a job that runs, this is the fence of its claim.</summary>
+    public long CreateRevision => created;
+
+    public long ModRevision => modified;
+
+    public byte[] Key => field ??= folder[id];
+
+    /// <summary>Holds while the job is the one that was read.</summary>
+    public Compare Unchanged => Conditions.ModRevision(Key) == modified;
+
+    public static StoredJob Of(JobKeys keys, JobKeys.Family folder, string id, KeyValue pair)
     {
         JobRecord record = JobRecord.Read(pair.Value);
-        bool runs = record is { IsGraph: true, State: not JobState.Waiting };
-        return new StoredJob(id, record, runs ? JobState.Running : JobState.Waiting, Same(pair))
+        record.State = folder.State ?? (record.State == JobState.Cancelled ? record.State : JobState.Dead);
+        if (record.Turn == 0 && folder == keys.Ready && pair.ModRevision.Number != OwnWrites.Uncommitted)
         {
-            ParkedSince = pair.CreateRevision.Number,
-        };
+            record.Turn = pair.ModRevision.Number;
+        }
+
+        return new StoredJob(id, record, folder, pair.CreateRevision.Number, pair.ModRevision.Number);
     }
 
-    public static StoredJob Ended(string id, KeyValue pair)
-    {
-        JobRecord record = JobRecord.Read(pair.Value);
-        JobState state = record.State is JobState.Done or JobState.Cancelled ? record.State : JobState.Dead;
-        return new StoredJob(id, record, state, Same(pair));
-    }
+    /// <summary>The job among the results of reading its key in each of <see cref="JobKeys.FoldersOf(string)"/>.</summary>
+    public static StoredJob? Of(JobKeys keys, string id, IEnumerable<KeyValue?> pairs) =>
+        keys.FoldersOf(id)
+            .Zip(pairs, (folder, pair) => pair is null ? null : Of(keys, folder, id, pair))
+            .FirstOrDefault(job => job is not null);
 
-    public JobInfo ToInfo(string queue) => Record.ToInfo(queue, Id, State);
-
-    private static Compare Same(KeyValue pair) => ModRevision(pair.Key) == pair.ModRevision;
+    /// <summary>They hold while the job is as a read found it, also if it found none.</summary>
+    public static Compare[] ConditionsOf(JobKeys keys, string id, StoredJob? job) =>
+        job is null ? [.. keys.FoldersOf(id).Select(one => Conditions.ModRevision(one[id]) == 0)] : [job.Unchanged];
 }

@@ -18,7 +18,7 @@ internal static class Timetable
         {
             return
                 JsonSerializer.Deserialize(bytes.Span, JobJson.Default.JobSchedule)
-                    is { Name: not null, Cron: not null, Options.TimeZone: not null } schedule
+                    is { Name: not null, Cron: not null, Options: { TimeZone: not null, Kind: not null } } schedule
                 && schedule.Name == name
                 ? schedule
                 : null;
@@ -38,13 +38,12 @@ internal static class Timetable
         string name,
         string cron,
         ReadOnlyMemory<byte> payload,
-        JobScheduleOptions? options,
+        JobScheduleOptions options,
         DateTimeOffset now
     )
     {
         JobKeys.CheckName(name, "schedule");
         ArgumentNullException.ThrowIfNull(cron);
-        options ??= new JobScheduleOptions();
         options.ForJobs().Check();
         DateTimeOffset? next = Next(cron, options.TimeZone, now);
         RequireOneKindOfDay(cron);
@@ -61,6 +60,7 @@ internal static class Timetable
         wanted with
         {
             LastJob = stored?.LastJob,
+            IsPaused = stored?.IsPaused ?? false,
             Next =
                 stored is not null
                 && (
@@ -86,7 +86,11 @@ internal static class Timetable
 
     /// <summary>Equal for schedules that differ only in how far they have come.</summary>
     public static string HashOf(JobSchedule schedule) =>
-        Convert.ToHexStringLower(SHA256.HashData(ToBytes(schedule with { Next = default, LastJob = null })), 0, 8);
+        Convert.ToHexStringLower(
+            SHA256.HashData(ToBytes(schedule with { Next = default, LastJob = null, IsPaused = false })),
+            0,
+            8
+        );
 
     /// <summary>Enqueues the due job and moves the schedule on. Of all workers that try this, one succeeds.</summary>
     /// <exception cref="ArgumentException">This machine does not know the time zone.</exception>
@@ -104,16 +108,13 @@ internal static class Timetable
             $"{schedule.Name}@{schedule.Next.UtcDateTime:yyyy-MM-ddTHH:mm:ss}Z"
         );
         JobRecord job = schedule.Options.ForJobs().ToRecord(schedule.Next) with { Trace = null };
-        Operation[] fire = [Onward(id), new NestedOperation(JobWrites.Enqueue(keys, id, job, schedule.Payload))];
+        Operation[] fire = [Onward(id), Enqueue(keys, id, job, schedule)];
         if (schedule is { Options.SkipIfRunning: true, LastJob: { } last })
         {
-            fire =
-            [
-                new NestedOperation(new([Missing(keys.Open[last]), Missing(keys.Parked[last])], fire, [Onward(last)])),
-            ];
+            fire = [new NestedOperation(new(HasEnded(keys, last), fire, [Onward(last)]))];
         }
 
-        return new Transaction([ModRevision(key) == modRevision], fire, []);
+        return new Transaction([ModRevision(key) == modRevision, Missing(keys.Control[QueueControl.Paused])], fire, []);
     }
 
     /// <summary>
@@ -127,18 +128,35 @@ internal static class Timetable
             $"{schedule.Name}@{now.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fff}Z"
         );
         Compare[] lastHasEnded = schedule is { Options.SkipIfRunning: true, LastJob: { } last }
-            ? [Missing(keys.Open[last]), Missing(keys.Parked[last])]
+            ? HasEnded(keys, last)
             : [];
         JobRecord job = schedule.Options.ForJobs().ToRecord(now);
         return new Transaction(
             [ModRevision(keys.Schedule[schedule.Name]) == modRevision, .. lastHasEnded],
             [
                 keys.Schedule.Put(schedule.Name, ToBytes(schedule with { LastJob = id })),
-                new NestedOperation(JobWrites.Enqueue(keys, id, job, schedule.Payload)),
+                Enqueue(keys, id, job, schedule),
             ],
             []
         );
     }
+
+    /// <summary>The times that pass during a pause are left out.</summary>
+    public static JobSchedule Paused(JobSchedule stored, bool isPaused, DateTimeOffset now) =>
+        stored with
+        {
+            IsPaused = isPaused,
+            Next =
+                stored.IsPaused && !isPaused
+                    ? Next(stored.Cron, stored.Options.TimeZone, now) ?? stored.Next
+                    : stored.Next,
+        };
+
+    private static NestedOperation Enqueue(JobKeys keys, string id, JobRecord job, JobSchedule schedule) =>
+        new(JobWrites.AddIfFree(keys, NewJob.Of(id, job, schedule.Payload)));
+
+    private static Compare[] HasEnded(JobKeys keys, string id) =>
+        [Missing(keys.Ready[id]), Missing(keys.Running[id]), Missing(keys.Parked[id])];
 
     /// <summary>Cronos wants both days to match, and crontab either. A schedule that is stored already goes on.</summary>
     private static void RequireOneKindOfDay(string cron)

@@ -1,44 +1,120 @@
+using System.Reflection;
+using System.Text.Json;
 using DotNext.Threading;
 using Loom.Store.Locks;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>The lease that carries all claims of one worker. A new one replaces one that is lost.</summary>
-internal sealed class WorkerLease(ILoomStore store, JobWorkerOptions options) : IAsyncDisposable
+/// <summary>
+/// The key by which others know that a worker lives, and its lease. A new lease takes the key over before the lost one
+/// is revoked. So an outage of the quorum does not look like the worker's death (J4).
+/// </summary>
+internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptions options) : IAsyncDisposable
 {
     private readonly AsyncLock turn = AsyncLock.Exclusive();
-    private volatile RenewedLease? claims;
+    private readonly AsyncStateTracker lost = new();
+    private volatile Registration? current;
     private bool isDisposed;
 
-    /// <summary>The lease for a new claim. One that is lost is revoked first, which frees its jobs at once.</summary>
-    public async ValueTask<RenewedLease> ForClaimAsync(CancellationToken token)
+    public long WorkerId { get; } = Random.Shared.NextInt64(1, long.MaxValue);
+
+    /// <summary>The lease for a new claim.</summary>
+    public async ValueTask<Registration> ForClaimAsync(CancellationToken token)
     {
-        if (claims is { Lives: true } living)
+        if (current is { Lease.Lives: true } living)
         {
             return living;
         }
 
         using AsyncLock.Scope held = await turn.AcquireAsync(token).ConfigureAwait(false);
         ObjectDisposedException.ThrowIf(isDisposed, typeof(JobWorker));
-        if (claims is not { Lives: true })
+        if (current is not { Lease.Lives: true })
         {
-            await RevokeAsync().ConfigureAwait(false);
-            claims = await RenewedLease.GrantAsync(store, options.TimeToLive, store.Time, token).ConfigureAwait(false);
+            await ReplaceAsync(await RegisterAsync(token).ConfigureAwait(false)).ConfigureAwait(false);
         }
 
-        return claims;
+        return current!;
     }
 
-    public async ValueTask DisposeAsync()
+    /// <summary>Replaces each lease that is lost. Under a test's clock a worker has one only for work, so days pass quickly.</summary>
+    public async Task KeepAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            AsyncStateTracker.Token seen = lost.CurrentState;
+            try
+            {
+                _ =
+                    current is null && store.Time is IBrakedClock
+                        ? null
+                        : await ForClaimAsync(stop).ConfigureAwait(false);
+                await lost.WaitNextAsync(seen, stop).ConfigureAwait(false);
+            }
+#pragma warning disable CA1031 // The next claim meets the same fault, and reports it.
+            catch (Exception exception)
+#pragma warning restore CA1031
+            {
+                bool passes = exception is LoomException { MayRetryIfIdempotent: true };
+                await Task.Delay(passes ? IdempotentRetry.Pause : IdempotentRetry.AfterRefusal, stop)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    /// <summary>Gives the lease back until the next claim.</summary>
+    public async ValueTask ReleaseAsync()
     {
         using AsyncLock.Scope held = await turn.AcquireAsync(CancellationToken.None).ConfigureAwait(false);
-        isDisposed = true;
-        await RevokeAsync().ConfigureAwait(false);
+        await ReplaceAsync(null).ConfigureAwait(false);
     }
 
-    private ValueTask RevokeAsync()
+    public ValueTask DisposeAsync()
     {
-        (RenewedLease? old, claims) = (claims, null);
-        return old?.DisposeAsync() ?? default;
+        isDisposed = true;
+        return ReleaseAsync();
     }
+
+    private ValueTask ReplaceAsync(Registration? next)
+    {
+        (Registration? old, current) = (current, next);
+        _ = next?.Lease.Lost.UnsafeRegister(static tracker => ((AsyncStateTracker)tracker!).TryAdvance(), lost);
+        return old?.Lease.DisposeAsync() ?? default;
+    }
+
+    private async ValueTask<Registration> RegisterAsync(CancellationToken token)
+    {
+        RenewedLease lease = await RenewedLease
+            .GrantAsync(store, options.TimeToLive, store.Time, token)
+            .ConfigureAwait(false);
+        try
+        {
+            // After the grant: a member without a state knows neither its epoch nor its name.
+            StoreInfo info = await store.GetInfoAsync(token).ConfigureAwait(false);
+            string process = $"{Environment.MachineName}:{Environment.ProcessId}";
+            JobWorkerInfo self = new(
+                options.Name ?? (info.MemberName is { } name ? $"{name}@{info.Datacenter}" : process)
+            )
+            {
+                Process = process,
+                Datacenter = info.Datacenter,
+                Version = Assembly
+                    .GetEntryAssembly()
+                    ?.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+                    ?.InformationalVersion,
+                Kinds = options.Kinds?.Order(StringComparer.Ordinal).ToArray(),
+            };
+            byte[] value = JsonSerializer.SerializeToUtf8Bytes(self, JobJson.Default.JobWorkerInfo);
+            await store
+                .PutAsync(new PutOperation(keys.WorkerKey(WorkerId), value) { Lease = lease.Id }, token)
+                .ConfigureAwait(false);
+            return new Registration(lease, self.Name, info.Epoch);
+        }
+        catch
+        {
+            await lease.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    public sealed record Registration(RenewedLease Lease, string Name, long Epoch);
 }

@@ -15,20 +15,27 @@ internal sealed record WorkerParts(
 {
     public JobKeys Keys => Queue.Keys;
 
-    /// <summary>How many claims, and how many completions, may be under way. Few make the entries full.</summary>
-    public int Senders => SendersOf(Options);
+    public long Id => Lease.WorkerId;
 
-    public CompletionBatcher Completions { get; } = new(Store, SendersOf(Options));
+    public SharedEntries Shared { get; } = new(JobReads.RunnerOf(Store, null));
+
+    /// <summary>The job as it stands now. If it is dead or cancelled, it has the time at which it is forgotten.</summary>
+    public JobRecord Kept(JobRecord job, DateTimeOffset now) =>
+        (job = job.Settled(now)) is { State: JobState.Dead or JobState.Cancelled, ExpiresAt: null }
+            ? job with
+            {
+                ExpiresAt = (job.EndedAt ?? now) + Options.KeepDead,
+            }
+            : job;
 
     /// <summary>This worker has put a job aside. Never throws.</summary>
     public async Task DiedAsync(string id, JobRecord record, CancellationToken token)
     {
-        Log.JobIsDead(id, Keys.Queue, record.Attempts, record.Error);
+        JobInfo job = record.ToInfo(Keys.Queue, id);
+        Log.JobIsDead(id, Keys.Queue, job.Attempts, job.Error);
         try
         {
-            await (
-                Options.OnDead?.Invoke(record.ToInfo(Keys.Queue, id, JobState.Dead), token) ?? Task.CompletedTask
-            ).ConfigureAwait(false);
+            await (Options.OnDead?.Invoke(job, token) ?? Task.CompletedTask).ConfigureAwait(false);
         }
 #pragma warning disable CA1031 // Whatever the user's code throws must not end the worker.
         catch (Exception exception)
@@ -38,15 +45,23 @@ internal sealed record WorkerParts(
         }
     }
 
-    /// <summary>The wait after a failed attempt; null: the job is dead.</summary>
-    public TimeSpan? RetryDelayOf(JobInfo job, Exception? failure)
+    /// <summary>The time of the next attempt of a job, a step or an undo. Null: it has failed for good.</summary>
+    public DateTimeOffset? RetryAt(JobInfo job, Exception? failure)
     {
+        if (
+            job.Attempts >= job.MaxAttempts
+            || failure is StepFailedException or FailedByStepException { Retries: false }
+        )
+        {
+            return null;
+        }
+
         try
         {
             if (Options.RetryPolicy is { } policy)
             {
                 return policy(job, failure) is { } wait
-                    ? new(Math.Clamp(wait.Ticks, 0, JobRecord.LongestWait.Ticks))
+                    ? Store.Time.GetUtcNow().AddTicks(Math.Clamp(wait.Ticks, 0, JobRecord.LongestWait.Ticks))
                     : null;
             }
         }
@@ -57,8 +72,6 @@ internal sealed record WorkerParts(
             Log.HookFailed(exception, nameof(Options.RetryPolicy), job.Id, Keys.Queue);
         }
 
-        return Options.DelayAfter(job.Attempts);
+        return Store.Time.GetUtcNow() + Options.DelayAfter(job.Attempts);
     }
-
-    private static int SendersOf(JobWorkerOptions options) => 2 + (options.Concurrency / Claimer.MostInEntry);
 }

@@ -3,7 +3,8 @@ using Loom.Store.Locks;
 namespace Loom.Store.Jobs;
 
 /// <summary>Tells a test's clock whether a worker has work now, and when it has its next.</summary>
-internal sealed class WorkerProbe(WorkerParts worker, QueueUpkeep upkeep, IdleWait claims) : IBackgroundWork
+internal sealed class WorkerProbe(WorkerParts worker, QueueWatch watch, QueueUpkeep upkeep, IdleWait claims)
+    : IBackgroundWork
 {
     private long caughtUpAt;
 
@@ -15,11 +16,7 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueUpkeep upkeep, IdleWa
         try
         {
             // A worker without a quorum does nothing, however long the clock waits.
-            if (
-                worker.View.IsStalled
-                || upkeep.IsStalled
-                || (withHandlers && await IsCutOffAsync().ConfigureAwait(false))
-            )
+            if (watch.IsStalled || upkeep.IsStalled || (withHandlers && await IsCutOffAsync().ConfigureAwait(false)))
             {
                 return DateTimeOffset.MaxValue;
             }
@@ -32,15 +29,16 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueUpkeep upkeep, IdleWa
 
             caughtUpAt = revision;
             DateTimeOffset until = upkeep.Wait.IdleUntil();
-            if (withHandlers && Load is not null)
+            DateTimeOffset claim =
+                Load is { IsIdle: true } && claims.IdleUntil() is var next && Load.IsIdle && worker.Hooks.IsIdle
+                    ? next
+                    : DateTimeOffset.MinValue;
+            if ((claim < until ? claim : until) > worker.Store.Time.GetUtcNow() + worker.Options.TimeToLive)
             {
-                DateTimeOffset claim =
-                    Load.IsIdle && claims.IdleUntil() is var next && Load.IsIdle && worker.Hooks.IsIdle
-                        ? next
-                        : DateTimeOffset.MinValue;
-                until = claim < until ? claim : until;
+                await worker.Lease.ReleaseAsync().ConfigureAwait(false);
             }
 
+            until = withHandlers && Load is not null && claim < until ? claim : until;
             return await RevisionAsync().ConfigureAwait(false) == revision ? until : DateTimeOffset.MinValue;
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
@@ -52,11 +50,11 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueUpkeep upkeep, IdleWa
     private async ValueTask<bool> IsCutOffAsync() =>
         !(await worker.Store.GetInfoAsync().ConfigureAwait(false)).HasQuorum;
 
-    /// <summary>No key was put behind the view's revision, and no job, claim, pause or limit has left.</summary>
+    /// <summary>No key was put behind the view's revision, and none has left.</summary>
     private async ValueTask<bool> HasCaughtUpAsync()
     {
         JobKeys keys = worker.Keys;
-        (long revision, int jobs, int claimed, bool isPaused, bool isLimited) = worker.View.Summary;
+        (long revision, int mirrored) = worker.View.Summary;
         RangeQuery newer = new(keys.Live.All)
         {
             MinModRevision = new Revision(revision + 1),
@@ -64,17 +62,13 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueUpkeep upkeep, IdleWa
             Limit = 1,
         };
         return revision > 0
-            && (await ReadAsync(newer).ConfigureAwait(false)).Pairs.Count == 0
-            && await CountAsync(keys.Open.All).ConfigureAwait(false) >= jobs
-            && await CountAsync(keys.Claim.All).ConfigureAwait(false) >= claimed
-            && await CountAsync(keys.Control.All).ConfigureAwait(false) >= (isPaused ? 1 : 0) + (isLimited ? 1 : 0);
+            && await ReadAsync(newer).ConfigureAwait(false) is { Pairs.Count: 0, Count: var all }
+            && all - (await ReadAsync(new(keys.Timer.All) { CountOnly = true }).ConfigureAwait(false)).Count
+                >= mirrored;
     }
 
     private async ValueTask<long> RevisionAsync() =>
-        (await ReadAsync(new(KeyRange.Single(worker.Keys.Paused))).ConfigureAwait(false)).Revision.Number;
-
-    private async ValueTask<long> CountAsync(KeyRange range) =>
-        (await ReadAsync(new(range) { CountOnly = true }).ConfigureAwait(false)).Count;
+        (await ReadAsync(new(worker.Keys.Control.All) { CountOnly = true }).ConfigureAwait(false)).Revision.Number;
 
     private ValueTask<RangeResult> ReadAsync(RangeQuery query) => worker.Store.RangeAsync(query, ReadConsistency.Local);
 }

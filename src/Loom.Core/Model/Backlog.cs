@@ -31,9 +31,7 @@ internal static class Backlog
     /// write were refused, its item could not end.
     /// </summary>
     public static long ReserveFor(Transaction transaction, long quota) =>
-        AddsItem(transaction) && !transaction.Compares.Any(compare => compare.Number > 0 && Names(compare, ClaimBytes))
-            ? Math.Max(0, quota / 5)
-            : 0;
+        AddsItem(transaction) ? Math.Max(0, quota / 5) : 0;
 
     /// <summary>The refusal of a write that would use the reserve.</summary>
     public static LoomException NoRoom(long bytes, long quota) =>
@@ -44,11 +42,13 @@ internal static class Backlog
 
     private static bool AddsItem(Transaction transaction)
     {
+        // A holder's condition comes before those of the write that it guards.
         for (int i = 0; i < transaction.Compares.Count; i++)
         {
-            if (transaction.Compares[i] is { Number: 0 } missing && Names(missing, ItemBytes))
+            Compare compare = transaction.Compares[i];
+            if (compare.Number > 0 ? Names(compare, ClaimBytes) : IsAbsence(compare))
             {
-                return true;
+                return compare.Number == 0;
             }
         }
 
@@ -68,10 +68,13 @@ internal static class Backlog
         return false;
     }
 
+    private static bool IsAbsence(Compare compare) =>
+        compare is { Target: CompareTarget.Create, Number: 0 } && Names(compare, ItemBytes);
+
     private static bool Names(Compare compare, ReadOnlySpan<byte> family)
     {
         ReadOnlySpan<byte> key = compare.Range.Start.Span;
-        if (compare is not { Target: CompareTarget.Create, Result: CompareResult.Equal } || !HasKey(key))
+        if (compare.Result != CompareResult.Equal || !HasKey(key))
         {
             return false;
         }

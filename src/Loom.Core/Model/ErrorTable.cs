@@ -274,6 +274,18 @@ internal static class ErrorTable
             "When all writers have the index, call LoomIndex.RebuildAsync and wait for the end."
         ),
         new(
+            LoomErrorCode.JobKeyTaken,
+            "job key taken",
+            "A transaction has enqueued a job whose key the queue has. Nothing of the transaction was applied.",
+            "Use another key, or set JobOptions.Replace or JobOptions.SkipIfTaken."
+        ),
+        new(
+            LoomErrorCode.SignalRefused,
+            "signal refused",
+            "The job is unknown or has ended, the signal has another value, or its wait has timed out. Nothing was applied.",
+            "Check the id and the queue. LoomJobs.ListStepsAsync shows what the job has received."
+        ),
+        new(
             LoomErrorCode.ImportRefused,
             "import refused",
             "The cluster has other data, or a later run of loom import has taken over, or the source's history is not consistent.",

@@ -69,6 +69,18 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown
 
     public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next) =>
         KnownMembers.Of(type) is { } known ? JsonMerge.Keep(known, key, stored, next) : next;
+
+    /// <summary>The name of a member that <see cref="Deserialize"/> has skipped. Null: it has read the whole value.</summary>
+    public string? FirstUnknown(ReadOnlyMemory<byte> stored)
+    {
+        if (KnownMembers.Of(type) is not { } known)
+        {
+            return null;
+        }
+
+        using JsonDocument value = JsonDocument.Parse(stored, new() { MaxDepth = type.Options.MaxDepth });
+        return known.FirstUnknown(value.RootElement);
+    }
 }
 
 internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options, MessagePackSerializerOptions strict)

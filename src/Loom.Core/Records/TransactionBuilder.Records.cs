@@ -143,6 +143,10 @@ public sealed partial class TransactionBuilder
         return When(Conditions.ModRevision(map.Layout.KeyOf(map.Layout.IdOf(key))) == expected).Put(map, key, value);
     }
 
+    /// <summary>Adds a write that must read first. The run keeps its error and waits for its end, so no caller needs to.</summary>
+    internal Task PlanAsync(Func<Reader, ValueTask<Operation>> write) =>
+        Reads.PlanAsync<bool>(async at => (await write(Reader with { At = at }).ConfigureAwait(false), true)).AsTask();
+
     internal ValueTask<T?> UpdateAsync<T>(string key, Func<T?, T?> update, ILoomSerializer<T> serializer)
     {
         ArgumentNullException.ThrowIfNull(update);
@@ -182,10 +186,7 @@ public sealed partial class TransactionBuilder
 
     private TransactionBuilder Plan(Func<Reader, ValueTask<Operation>> write)
     {
-        // The run keeps its error, and waits for its end.
-        _ = Reads
-            .PlanAsync<bool>(async at => (await write(Reader with { At = at }).ConfigureAwait(false), true))
-            .AsTask();
+        _ = PlanAsync(write);
         return this;
     }
 

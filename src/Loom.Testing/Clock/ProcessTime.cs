@@ -10,6 +10,8 @@ internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock
     /// <summary>Its timers do not fire, and the clock does not wait for its holders. Read under the clock's lock.</summary>
     public bool IsPaused { get; private set; }
 
+    public bool KillsAfterEachStep => clock.KillsAfterEachStep;
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     /// <summary>The same on every machine that runs the test.</summary>

@@ -24,6 +24,9 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
 
     public Lock Gate => gate;
 
+    /// <summary>The workers of jobs learn this through their clock, which is all that they know of a test.</summary>
+    public bool KillsAfterEachStep { get; set; }
+
     public AlarmQueue<TestTimer> Timers { get; } = new();
 
     public AlarmQueue<ClockBrake> Brakes { get; } = new();

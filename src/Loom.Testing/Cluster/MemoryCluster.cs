@@ -40,6 +40,8 @@ internal sealed class MemoryCluster : IAsyncDisposable
     /// <summary>The clock of the test itself, which is never paused.</summary>
     public TimeProvider Time { get; }
 
+    public TestClock Clock => clock;
+
     public string? Leader => Locked(() => loop.Leader?.Disk.Member.Datacenter);
 
     public LoomStore StoreOf(string datacenter) => Locked(() => Running(datacenter).Store);

@@ -1,0 +1,199 @@
+using System.Runtime.CompilerServices;
+using Loom.Store.Jobs;
+
+namespace Loom.Store;
+
+// The calls that a job records (docs/embed/job-steps.md).
+public sealed partial class JobClaim
+{
+    /// <summary>
+    /// Runs a function once for this job, and stores its result. The handler runs again after each wait, failure and
+    /// takeover. A finished step then gives its result, and does not run. Steps may run side by side.
+    /// </summary>
+    /// <param name="name">Finds the step again, also in a new version of the handler. Each call needs its own name.</param>
+    /// <param name="run">
+    /// If it throws, it is tried again. It also runs again if its worker dies before the result is stored, so give other
+    /// systems <see cref="IdempotencyKey"/>.
+    /// </param>
+    /// <param name="undo">Gets the result, if the job later fails for good, passes its deadline or is cancelled.</param>
+    /// <param name="options">Attempts, time limit, and whether the handler may go on after a failure.</param>
+    /// <returns>
+    /// The result as it was read back, once a majority of voters has flushed it. If the job leaves this worker before, the
+    /// task never ends. So no <c>catch</c> and no <c>finally</c> runs then.
+    /// </returns>
+    /// <exception cref="StepFailedException">Only with <see cref="StepOptions.MayFail"/>: the last attempt has failed.</exception>
+    public Task<T> StepAsync<T>(
+        string name,
+        Func<CancellationToken, Task<T>> run,
+        Func<T, CancellationToken, Task>? undo = null,
+        StepOptions? options = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(run);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options?.MaxAttempts ?? 1, 1, nameof(options));
+        JobOptions.CheckTimeout(options?.Timeout);
+        return Add<T>(
+            new(JobStepKind.Step, name)
+            {
+                Options = options ?? new(),
+                Run = async token =>
+                {
+                    T value = await run(token).ConfigureAwait(false);
+                    return () => JobValues.Write(value, Held.Store.JsonOptions);
+                },
+                Undo = undo is null ? null : (value, token) => undo((T)value!, token),
+                Read = ReaderOf<T>($"The result of the step '{name}'"),
+            }
+        );
+    }
+
+    /// <summary>A step without a result.</summary>
+    /// <inheritdoc cref="StepAsync{T}"/>
+    public Task StepAsync(
+        string name,
+        Func<CancellationToken, Task> run,
+        Func<CancellationToken, Task>? undo = null,
+        StepOptions? options = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(run);
+        return StepAsync<NoResult?>(
+            name,
+            async token =>
+            {
+                await run(token).ConfigureAwait(false);
+                return null;
+            },
+            undo is null ? null : (_, token) => undo(token),
+            options
+        );
+    }
+
+    /// <summary>
+    /// In the function of a step or an undo: commits records in the transaction that records its end. So they are written
+    /// exactly once. If that transaction throws, or a condition of it does not hold, the attempt has failed.
+    /// </summary>
+    /// <param name="build">It runs after the function has returned. It may be async and may run several times, as in <c>CommitAsync</c>.</param>
+    /// <exception cref="InvalidOperationException">The caller is not in such a function.</exception>
+    [OverloadResolutionPriority(1)]
+    public void CommitWithStep(Func<TransactionBuilder, Task> build)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        (
+            StepWork.AttemptOf(Run)
+            ?? throw new InvalidOperationException(
+                "CommitWithStep belongs into the function of a step or an undo. Nothing was written. Elsewhere, use CompleteAsync."
+            )
+        ).Add(build);
+    }
+
+    /// <inheritdoc cref="CommitWithStep(Func{TransactionBuilder, Task})"/>
+    public void CommitWithStep(Action<TransactionBuilder> build)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        CommitWithStep(transaction =>
+        {
+            build(transaction);
+            return Task.CompletedTask;
+        });
+    }
+
+    /// <summary>Waits, by the cluster's date. A job that only waits leaves its worker, and keeps its place in its order.</summary>
+    /// <param name="name">As for a step.</param>
+    /// <param name="delay">Counts from the first run that has come here. From zero to 100 years.</param>
+    public Task SleepAsync(string name, TimeSpan delay)
+    {
+        JobOptions.CheckWait(delay);
+        return Add<NoResult?>(new(JobStepKind.Sleep, name) { Delay = delay });
+    }
+
+    /// <summary>Waits for the value of <see cref="LoomJobs.SignalAsync"/>. One that has come before the wait counts.</summary>
+    /// <param name="name">The signal's name. Each wait needs its own, and no step may have it.</param>
+    /// <param name="timeout">Counts from the first run that has come here. From zero to 100 years.</param>
+    /// <exception cref="StepFailedException">No signal has come in time. A later one is refused.</exception>
+    public Task<T> WaitForSignalAsync<T>(string name, TimeSpan timeout)
+    {
+        JobOptions.CheckWait(timeout);
+        return Add<T>(
+            new(JobStepKind.Signal, name)
+            {
+                Delay = timeout,
+                Options = new() { MayFail = true },
+                Read = ReaderOf<T>($"The signal '{name}'"),
+            }
+        );
+    }
+
+    /// <summary>
+    /// Enqueues a child job once, and waits until it is done. Any server may run it. If this job is undone, an open child
+    /// is cancelled, and the steps of a finished one are undone. This job ends only after its children.
+    /// </summary>
+    /// <param name="name">As for a step. The child's id is this job's, then <c>/:</c>, then this name.</param>
+    /// <param name="payload">Its type gives the kind.</param>
+    /// <param name="options">As for an enqueue, without a key. Default: this job's priority and attempts.</param>
+    /// <param name="queue">Default: this job's. The workers of both queues need the right to write both.</param>
+    /// <param name="mayFail">As <see cref="StepOptions.MayFail"/>.</param>
+    /// <returns>What the child has given to <see cref="SetResult"/>, or the default of the type.</returns>
+    /// <exception cref="StepFailedException">Only with <paramref name="mayFail"/>: the child is dead or cancelled.</exception>
+    public Task<TResult> CallAsync<TJob, TResult>(
+        string name,
+        TJob payload,
+        JobOptions? options = null,
+        string? queue = null,
+        bool mayFail = false
+    )
+    {
+        JobKeys.CheckName(queue ??= Held.Keys.Queue, nameof(queue));
+        string id = Id + JobKeys.ChildSeparator + name;
+        JobKeys.CheckId(id, nameof(name));
+        if (
+            options?.Key is not null
+            || (options?.OrderKey is { } order && (order, queue) == (Held.Record.OrderKey, Held.Keys.Queue))
+        )
+        {
+            throw new ArgumentException(
+                "A child takes no Key, and not the OrderKey of its parent, behind which it would wait for ever. Nothing was written.",
+                nameof(options)
+            );
+        }
+
+        JobRecord record = JobKindAttribute.Add<TJob>(options).ToRecord(Held.Store.Time.GetUtcNow(), Held.Record) with
+        {
+            ParentQueue = Held.Keys.Queue,
+            ParentData = Held.Keys.DataOf(Held.Record).Text(""),
+        };
+        return Add<TResult>(
+            new(JobStepKind.Child, name)
+            {
+                Options = new() { MayFail = mayFail },
+                Child = (queue, NewJob.Of(id, record, Held.Worker.Queue.ToBytes(payload))),
+                Read = ReaderOf<TResult>($"The result of the child '{name}'"),
+            }
+        );
+    }
+
+    /// <summary>Calls a child whose result the handler does not need.</summary>
+    /// <inheritdoc cref="CallAsync{TJob, TResult}"/>
+    public Task CallAsync<TJob>(
+        string name,
+        TJob payload,
+        JobOptions? options = null,
+        string? queue = null,
+        bool mayFail = false
+    ) => CallAsync<TJob, NoResult?>(name, payload, options, queue, mayFail);
+
+    private static async Task<T> TypedAsync<T>(Task<object?> call) => (T)(await call.ConfigureAwait(false))!;
+
+    private Func<ReadOnlyMemory<byte>, object?> ReaderOf<T>(string subject) =>
+        bytes => typeof(T) == typeof(NoResult) ? null : JobValues.Read<T>(subject, bytes, Held.Store.JsonOptions);
+
+    private Task<T> Add<T>(StepCall call)
+    {
+        JobKeys.CheckNewId(call.Name, "name");
+        return TypedAsync<T>(Run.Add(call));
+    }
+
+#pragma warning disable CA1812 // Its only value is null.
+    private sealed class NoResult;
+#pragma warning restore CA1812
+}

@@ -1,0 +1,161 @@
+using Loom.Store.Jobs;
+using Loom.Store.Records;
+
+namespace Loom.Store;
+
+// Signals, and the two ways to change one job: by itself, and in the caller's transaction.
+public sealed partial class LoomJobs
+{
+    // A change is tried again only when the job has changed between its read and its write.
+    private const int MaxTries = 100;
+
+    /// <summary>
+    /// Gives a job the value that it awaits with <see cref="JobClaim.WaitForSignalAsync"/>. A signal that comes before the
+    /// wait is kept. The first value stands. To send the same value again does nothing, so you can repeat the call.
+    /// </summary>
+    /// <param name="id">The job's id.</param>
+    /// <param name="name">The signal's name.</param>
+    /// <param name="value">JSON, or bytes.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <exception cref="LoomException">
+    /// SignalRefused, and nothing was applied: the job is unknown or has ended, the signal has another value, or its wait is over.
+    /// </exception>
+    public async ValueTask SignalAsync<T>(
+        string id,
+        string name,
+        T value,
+        CancellationToken cancellationToken = default
+    )
+    {
+        byte[] bytes = SignalOf(id, name, value);
+        for (int tries = 0; tries < MaxTries; tries++)
+        {
+            (StoredJob? job, _, _) = await Reads.JobAsync(id, [], cancellationToken).ConfigureAwait(false);
+            byte[] key = SignalKey(id, name, job);
+            KeyValue? sent = (
+                await JobReads.RangeAsync(run, KeyRange.Single(key), cancellationToken).ConfigureAwait(false)
+            ).Pairs.SingleOrDefault();
+            Transaction send = new(
+                [job!.Unchanged, Conditions.ModRevision(key) == (sent?.ModRevision ?? default)],
+                SignalWrites(job, name, sent, bytes),
+                []
+            );
+            if (send.Success.Count == 0 || (await run(send, cancellationToken).ConfigureAwait(false)).Succeeded)
+            {
+                return;
+            }
+        }
+
+        throw JobErrors.KeepsChanging($"The job {id}", MaxTries);
+    }
+
+    /// <summary>Adds a signal to a transaction. If <see cref="SignalAsync"/> would refuse it, the commit fails with that error.</summary>
+    public void Signal<T>(TransactionBuilder transaction, string id, string name, T value)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        byte[] bytes = SignalOf(id, name, value);
+        _ = PlanAsync(transaction, id, async (job, reader) =>
+            SignalWrites(job!, name, await reader.GetAsync(SignalKey(id, name, job)).ConfigureAwait(false), bytes)
+        );
+    }
+
+    /// <summary>False: the function has returned null, and nothing was written.</summary>
+    internal ValueTask<bool> ChangeAsync(string id, Func<JobRecord, JobRecord?> change, CancellationToken token) =>
+        ChangeAsync(id, job => job is null ? null : MoveOf(job, change(job.Record)), token);
+
+    private async ValueTask<bool> ChangeAsync(
+        string id,
+        Func<StoredJob?, List<Operation>?> change,
+        CancellationToken token
+    )
+    {
+        JobKeys.CheckId(id, nameof(id));
+        for (int tries = 0; tries < MaxTries; tries++)
+        {
+            (StoredJob? job, _, _) = await Reads.JobAsync(id, [], token).ConfigureAwait(false);
+            if (change(job) is not { } writes)
+            {
+                return false;
+            }
+
+            if (
+                (
+                    await run(new(StoredJob.ConditionsOf(Keys, id, job), writes, []), token).ConfigureAwait(false)
+                ).Succeeded
+            )
+            {
+                return true;
+            }
+        }
+
+        throw JobErrors.KeepsChanging($"The job {id}", MaxTries);
+    }
+
+    /// <summary>The transaction reads the job, so it runs again if the job changes before the commit.</summary>
+    private Task PlanAsync(
+        TransactionBuilder transaction,
+        string id,
+        Func<StoredJob?, Reader, ValueTask<List<Operation>>> change
+    ) =>
+        transaction.PlanAsync(async reader =>
+        {
+            KeyValue?[] pairs = await reader
+                .GetManyAsync(Keys.FoldersOf(id).Select(folder => folder[id]))
+                .ConfigureAwait(false);
+            return new NestedOperation(
+                new([], await change(StoredJob.Of(Keys, id, pairs), reader).ConfigureAwait(false), [])
+            );
+        });
+
+    private List<Operation>? MoveOf(StoredJob job, JobRecord? next) =>
+        next is null ? null : JobWrites.Move(Keys, job.Id, job, next, time.GetUtcNow());
+
+    private byte[] SignalOf<T>(string id, string name, T value)
+    {
+        JobKeys.CheckId(id, nameof(id));
+        JobKeys.CheckNewId(name, nameof(name));
+        return ToBytes(value).ToArray();
+    }
+
+    private byte[] SignalKey(string id, string name, StoredJob? job) =>
+        Keys.StepsOf(
+            job?.Record
+                ?? throw JobErrors.SignalRefused(
+                    Name,
+                    id,
+                    name,
+                    "The queue has no such job. Check the id and the queue"
+                )
+        )[StepRecord.KeyOf(JobStepKind.Signal, name)];
+
+    /// <summary>The signal and its wait share one key, so either the value or the timeout comes first (J11).</summary>
+    private List<Operation> SignalWrites(StoredJob job, string name, KeyValue? stored, byte[] value)
+    {
+        (DateTimeOffset now, string key) = (time.GetUtcNow(), StepRecord.KeyOf(JobStepKind.Signal, name));
+        StepRecord? wait = stored is null ? null : StepRecord.Read(key, stored);
+        if (wait is { State: JobState.Done } && wait.Result.Span.SequenceEqual(value))
+        {
+            return [];
+        }
+
+        string? wrong =
+            wait is { State: JobState.Done } ? "It has another value, and the first one stands"
+            : job.Record.Settled(now) is not { IsOpen: true, EndsAs: null } ? "The job has ended, or is being undone"
+            : wait is { State: JobState.Dead } && !wait.IsRetried(job.Record.Round) ? "Its wait has timed out"
+            : null;
+        StepRecord signal = new()
+        {
+            State = JobState.Done,
+            StartedAt = wait?.StartedAt ?? now,
+            EndedAt = now,
+            Result = value,
+        };
+        return wrong is not null
+            ? throw JobErrors.SignalRefused(Name, job.Id, name, wrong)
+            :
+            [
+                .. MoveOf(job, job.Record.Woken(now) with { HasJournal = true })!,
+                Keys.StepsOf(job.Record).Put(key, signal.ToBytes()),
+            ];
+    }
+}

@@ -1,0 +1,176 @@
+using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>
+/// The calls of one run of a handler. Their ends reach the handler one at a time, in the order of the journal. So each
+/// run sees them in the same order, and a race has the same winner (J12). Only the loop of the run delivers.
+/// </summary>
+internal sealed class StepCalls
+{
+    private readonly Lock gate = new();
+    private readonly Dictionary<string, StepCall> byName = [];
+    private readonly Queue<StepCall> fresh = [];
+    private readonly SortedSet<StepOrder> writing = [];
+
+    // Children that end in one entry have one order. Their names decide.
+    private readonly PriorityQueue<StepCall, StepRecord> ended = new(
+        Comparer<StepRecord>.Create(
+            (x, y) => x.Order == y.Order ? string.CompareOrdinal(x.Name, y.Name) : x.Order.CompareTo(y.Order)
+        )
+    );
+
+    private int sequence;
+    private int open;
+    private int active;
+    private bool isClosed;
+
+    public AsyncStateTracker Changed { get; } = new();
+
+    /// <summary>The handler has a task that has not ended, so it may be waiting for that.</summary>
+    public bool HasOpen => Volatile.Read(ref open) > 0;
+
+    /// <summary>A step runs, or a write is under way.</summary>
+    public bool IsActive => Volatile.Read(ref active) > 0;
+
+    /// <summary>A call that ends the job. It waits until no step runs, and for a completion until all have ended.</summary>
+    public (TaskCompletionSource Turn, bool IsCompletion)? Ending { get; private set; }
+
+    /// <summary>Null: the run is over. False: the name is taken.</summary>
+    public bool? Add(StepCall call) =>
+        Change(() =>
+        {
+            open++;
+            bool isNew = byName.TryAdd(call.Name, call);
+            if (isNew)
+            {
+                fresh.Enqueue(call);
+            }
+
+            return isNew;
+        });
+
+    /// <summary>Null: the run is over. False: another call ends the job.</summary>
+    public bool? AddEnding(TaskCompletionSource turn, bool isCompletion) =>
+        Change(() =>
+        {
+            open += Ending is null ? 1 : 0;
+            return (Ending ??= (turn, isCompletion)).Turn == turn;
+        });
+
+    /// <summary>Work begins that the run must wait for. False: the run is over.</summary>
+    public bool Begin() => Change(() => ++active > 0) ?? false;
+
+    /// <param name="call">It is examined again. Null: the work was of no call.</param>
+    public void Finish(StepCall? call) =>
+        Change(() =>
+        {
+            if (call is not null)
+            {
+                fresh.Enqueue(call);
+            }
+
+            return --active == 0;
+        });
+
+    /// <summary>False: the run is over.</summary>
+    public bool Wake() => Change(() => true) ?? false;
+
+    /// <summary>Ends the run, unless something has happened since.</summary>
+    public bool TryClose(AsyncStateTracker.Token seen)
+    {
+        lock (gate)
+        {
+            return isClosed = active == 0 && seen.Equals(Changed.CurrentState);
+        }
+    }
+
+    public StepCall? Find(StepRecord entry)
+    {
+        lock (gate)
+        {
+            return byName.GetValueOrDefault(entry.Name) is { } call && call.Kind == entry.Kind ? call : null;
+        }
+    }
+
+    /// <summary>The place for an end that the caller writes now. No later end is delivered until the call is examined again.</summary>
+    public StepOrder Reserve(StepCall call, long revision)
+    {
+        lock (gate)
+        {
+            writing.Add((call.Writing ??= new(revision, ++sequence)));
+            return call.Writing.Value;
+        }
+    }
+
+    /// <summary>A call that is new, or whose work has finished.</summary>
+    public StepCall? TakeFresh()
+    {
+        lock (gate)
+        {
+            if (fresh.TryDequeue(out StepCall? call) && call.Writing is { } order)
+            {
+                (_, call.Writing) = (writing.Remove(order), null);
+            }
+
+            return call;
+        }
+    }
+
+    public void NoteEnded(StepCall call, StepRecord entry) => ended.Enqueue(call, entry);
+
+    /// <summary>Ends the task of one call. The handler goes on in this call, until it awaits something else.</summary>
+    /// <exception cref="LoomException">This version cannot read the result whole.</exception>
+    public bool TryDeliver()
+    {
+        (StepCall? call, StepRecord? entry) = (null, null);
+        lock (gate)
+        {
+            if (!ended.TryPeek(out call, out entry) || (writing.Count > 0 && writing.Min.CompareTo(entry.Order) < 0))
+            {
+                return false;
+            }
+        }
+
+        Deliver(ended.Dequeue(), entry);
+        return true;
+    }
+
+    /// <param name="call">Its task ends.</param>
+    /// <param name="entry">Null: it is left out, and gives the default.</param>
+    public void Deliver(StepCall call, StepRecord? entry)
+    {
+        object? value = call.Read(entry?.Result ?? default);
+        _ = Change(() => --open > 0);
+        _ = entry is { State: JobState.Dead }
+            ? call.TrySetException(new StepFailedException(call.Name, $"The {entry.Subject} has failed: {entry.Error}"))
+            : call.TrySetResult(value);
+    }
+
+    /// <summary>Lets the call go on that ends the job. Its write counts as work.</summary>
+    public void GrantEnding()
+    {
+        TaskCompletionSource turn = Ending!.Value.Turn;
+        lock (gate)
+        {
+            (Ending, open, active) = (null, open - 1, active + 1);
+        }
+
+        turn.SetResult();
+    }
+
+    private bool? Change(Func<bool> change)
+    {
+        lock (gate)
+        {
+            if (isClosed)
+            {
+                return null;
+            }
+
+            bool result = change();
+            Changed.TryAdvance();
+            return result;
+        }
+    }
+}

@@ -1,0 +1,304 @@
+using System.Security.Cryptography;
+using Loom.Store.Locks;
+using Loom.Store.Records;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>Runs steps and undos, and writes the entries of waits and children.</summary>
+internal sealed class StepWork(HandlerRun run)
+{
+    private static readonly AsyncLocal<Attempt?> Current = new();
+
+    private readonly HeldJob held = run.Held;
+    private readonly Journal journal = run.Journal;
+
+    private DateTimeOffset Now => held.Store.Time.GetUtcNow();
+
+    /// <summary>Null: the caller is not in the function of a step or an undo of this run.</summary>
+    public static Attempt? AttemptOf(HandlerRun run) =>
+        Current.Value is { } attempt && attempt.Run == run ? attempt : null;
+
+    public static void RequireOutside(HandlerRun run)
+    {
+        if (AttemptOf(run) is { } attempt)
+        {
+            throw new InvalidOperationException(
+                $"The step '{attempt.Name}' cannot take a step, wait or end its job. Nothing was written. Move the call into the handler."
+            );
+        }
+    }
+
+    public static string IdempotencyKeyOf(HandlerRun run)
+    {
+        JobRecord job = run.Held.Record;
+        string step = AttemptOf(run) is { } attempt ? $"{attempt.IsUndo} {attempt.Name}" : "";
+        byte[] all = KeyText.Bytes($"{job.Nonce} {job.Restarts} {run.Held.Id}\t{step}");
+        return Convert.ToHexStringLower(SHA256.HashData(all), 0, 16);
+    }
+
+    /// <summary>Begins what a call needs now. False: it waits.</summary>
+    /// <param name="call">It has not ended.</param>
+    /// <param name="entry">Null, waiting, or failed before a retry.</param>
+    /// <param name="now">The date.</param>
+    public bool TryBegin(StepCall call, StepRecord? entry, DateTimeOffset now)
+    {
+        bool isNew = entry is not { State: JobState.Waiting };
+        bool isDue = entry?.DueAt is not { } due || due <= now;
+        StepRecord fresh = call.NewEntry(now) with { ModRevision = entry?.ModRevision ?? 0 };
+        Func<Task>? next = call.Kind switch
+        {
+            JobStepKind.Step when isNew || entry!.Round < held.Record.Round => () =>
+                Task.Run(() => StepAsync(call, fresh)),
+            JobStepKind.Step when isDue => () => Task.Run(() => StepAsync(call, entry)),
+            JobStepKind.Child when isNew => () => CallAsync(call, fresh, entry),
+            JobStepKind.Step or JobStepKind.Child => null,
+            _ when isNew => () => journal.WriteAsync(fresh with { DueAt = now + call.Delay }),
+            JobStepKind.Sleep when isDue => () => journal.WriteAsync(Ended(call, entry!, error: null)),
+            _ when isDue => () => journal.WriteAsync(Ended(call, entry!, $"No signal has come within {call.Delay}.")),
+            _ => null,
+        };
+        if (next is not null && call.Kind == JobStepKind.Step && run.Stop.IsCancellationRequested)
+        {
+            run.Halt(null, new OperationCanceledException(run.Stop));
+        }
+        else if (next is not null && run.Calls.Begin())
+        {
+            // The call is examined again when this has ended, and the run waits for that.
+            _ = GuardAsync(call, next);
+        }
+
+        return next is not null;
+    }
+
+    /// <summary>One attempt of an undo.</summary>
+    /// <param name="entry">The step.</param>
+    /// <param name="call">Null: the handler has not come to this step.</param>
+    public Task UndoAsync(StepRecord entry, StepCall? call)
+    {
+        entry = entry with
+        {
+            UndoAttempts = (entry.Round < held.Record.Round ? 0 : entry.UndoAttempts) + 1,
+            DueAt = null,
+        };
+        object? result = call?.Read(entry.Result);
+        return AttemptAsync(
+            new Attempt(run, entry.Name, IsUndo: true),
+            call,
+            async token =>
+            {
+                await (
+                    (call ?? throw Unreached(entry)).Undo?.Invoke(result, token) ?? Task.CompletedTask
+                ).ConfigureAwait(false);
+                return () => entry with { Undo = JobUndoState.Done, UndoneAt = Now };
+            },
+            entry.UndoAttempts,
+            (error, retryAt) =>
+                entry with
+                {
+                    Undo = retryAt is null ? JobUndoState.Failed : JobUndoState.Running,
+                    UndoneAt = retryAt is null ? Now : null,
+                    DueAt = retryAt,
+                    Error = error,
+                }
+        );
+    }
+
+    private static InvalidOperationException Unreached(StepRecord entry) =>
+        new(
+            $"The handler has not come to the {entry.Subject}, so its undo is unknown. Deploy a version that has this step."
+        );
+
+    private async Task GuardAsync(StepCall call, Func<Task> work)
+    {
+        try
+        {
+            await work().ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (SharedEntries.IsTooLarge(refusal))
+        {
+            run.HaltForMistake(
+                $"What '{call.Name}' shall store does not fit into a request. Keep large data elsewhere, and give its name. {refusal.Message}"
+            );
+        }
+        catch (NotSupportedException refusal)
+        {
+            run.HaltForMistake($"The result of the step '{call.Name}' cannot be stored. {refusal.Message}");
+        }
+#pragma warning disable CA1031 // It fails the job's attempt.
+        catch (Exception exception)
+#pragma warning restore CA1031
+        {
+            run.HaltFor(exception);
+        }
+        finally
+        {
+            run.Calls.Finish(call);
+        }
+    }
+
+    private StepRecord Ended(StepCall call, StepRecord entry, string? error) =>
+        entry with
+        {
+            State = error is null ? JobState.Done : JobState.Dead,
+            Order = run.Calls.Reserve(call, journal.Entries.Revision),
+            EndedAt = Now,
+            DueAt = null,
+            Error = error ?? entry.Error,
+        };
+
+    /// <summary>After a retry, a child that has failed goes on with its steps, or begins anew if it was undone.</summary>
+    private Task CallAsync(StepCall call, StepRecord fresh, StepRecord? failed)
+    {
+        if (failed is null)
+        {
+            (string queue, NewJob job) = call.Child;
+            Operation[] payload = job.Record.HasPayload
+                ? [held.Keys.DataOf(job.Record).Put(JobWrites.Payload, job.Payload)]
+                : [];
+            return journal.EnqueueAsync(fresh with { Queue = queue }, job.Record, payload);
+        }
+
+        JobRecord last = Undoing.ChildOf(failed) with { IsUndone = failed.Undo == JobUndoState.Done };
+        (JobRecord child, Operation[] writes) = JobWrites.Revive(held.Keys, last, Now);
+        return journal.EnqueueAsync(fresh with { Queue = failed.Queue }, child, writes);
+    }
+
+    private async Task StepAsync(StepCall call, StepRecord before)
+    {
+        StepRecord entry = before with { Attempts = before.Attempts + 1, MayFail = call.Options.MayFail };
+        bool isRecorded = await AttemptAsync(
+                new Attempt(run, call.Name, IsUndo: false),
+                call,
+                async token =>
+                {
+                    Func<byte[]> result = await call.Run!(token).ConfigureAwait(false);
+                    JobUndoState undo = call.Undo is null ? JobUndoState.None : JobUndoState.Possible;
+                    return () => Ended(call, entry with { Result = result(), Undo = undo }, error: null);
+                },
+                entry.Attempts,
+                (error, retryAt) =>
+                    retryAt is null ? Ended(call, entry, error) : entry with { DueAt = retryAt, Error = error }
+            )
+            .ConfigureAwait(false);
+        if (!isRecorded && !held.IsLost)
+        {
+            // An undo must know that the job had come to this step, and no further.
+            await journal.WriteAsync(before).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Runs the user's function, and records how it has ended. False: it was cut short, which does not count.</summary>
+    private async Task<bool> AttemptAsync(
+        Attempt attempt,
+        StepCall? call,
+        Func<CancellationToken, Task<Func<StepRecord>>> function,
+        int number,
+        Func<string, DateTimeOffset?, StepRecord> failed
+    )
+    {
+        StepRecord? done = null;
+        bool hasReturned = false;
+        try
+        {
+            Func<StepRecord> record = await CallUserAsync(attempt, call, function).ConfigureAwait(false);
+            hasReturned = true;
+            done = record();
+            if (!await journal.WriteAsync(done, commit: attempt.Commit).ConfigureAwait(false))
+            {
+                throw new InvalidOperationException(
+                    "A condition of the step's transaction did not hold. Nothing was written."
+                );
+            }
+        }
+        catch (Exception exception) when (!hasReturned || (done is not null && attempt.Commit is not null))
+        {
+            if (
+                held.Token.IsCancellationRequested
+                || run.Stop.IsCancellationRequested
+                || JobValues.IsForOtherVersion(exception)
+            )
+            {
+                run.Halt(null, exception);
+                return false;
+            }
+
+            JobInfo info = held.Record.ToInfo(held.Keys.Queue, held.Id) with
+            {
+                Attempts = number,
+                MaxAttempts = call?.Options.MaxAttempts ?? held.Record.MaxAttempts,
+            };
+            held.Worker.Log.StepFailed(
+                exception,
+                number,
+                attempt.IsUndo ? "undo" : "step",
+                attempt.Name,
+                held.Id,
+                info.Queue
+            );
+            string error = JobRecord.Cut(exception is FailedByStepException ? exception.Message : exception.ToString());
+            await journal.WriteAsync(failed(error, held.Worker.RetryAt(info, exception))).ConfigureAwait(false);
+        }
+
+        if (held.Store.Time is IBrakedClock { KillsAfterEachStep: true })
+        {
+            held.Drop();
+        }
+
+        return true;
+    }
+
+    /// <summary>A method of its own, so that the attempt is current only in the user's code.</summary>
+    private async Task<T> CallUserAsync<T>(Attempt attempt, StepCall? call, Func<CancellationToken, Task<T>> function)
+    {
+        if (call?.Context is { } context)
+        {
+            ExecutionContext.Restore(context);
+        }
+
+        Current.Value = attempt;
+        if (call?.Options.Timeout is not { } limit)
+        {
+            return await function(held.Token).ConfigureAwait(false);
+        }
+
+        using CancellationTokenSource over = new(limit, held.Store.Time);
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(held.Token, over.Token);
+        try
+        {
+            return await function(ending.Token).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (over.IsCancellationRequested)
+        {
+            throw new TimeoutException($"The attempt took longer than its time limit of {limit}.", exception);
+        }
+    }
+
+    /// <summary>One run of the function of a step or an undo.</summary>
+    internal sealed record Attempt(HandlerRun Run, string Name, bool IsUndo)
+    {
+        private readonly Lock gate = new();
+
+        public Func<TransactionBuilder, Task>? Commit { get; private set; }
+
+        public void Add(Func<TransactionBuilder, Task> build)
+        {
+            lock (gate)
+            {
+                Func<TransactionBuilder, Task>? earlier = Commit;
+                Commit = async transaction =>
+                {
+                    await (earlier?.Invoke(transaction) ?? Task.CompletedTask).ConfigureAwait(false);
+                    await build(transaction).ConfigureAwait(false);
+                };
+            }
+        }
+    }
+}
+
+/// <summary>Ends the attempt of a step whose function has called <see cref="JobClaim.FailAsync"/>.</summary>
+#pragma warning disable CA1032, CA1064 // Loom alone throws and catches it.
+internal sealed class FailedByStepException(string error, bool retries) : Exception(error)
+#pragma warning restore CA1032, CA1064
+{
+    public bool Retries => retries;
+}

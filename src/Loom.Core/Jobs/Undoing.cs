@@ -1,0 +1,248 @@
+using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>
+/// Takes a job back: it cancels the open children, and then undoes what has finished, the last first (J13). Only the
+/// handler has the functions that undo. So it runs again on the journal, until it has named the step.
+/// </summary>
+internal sealed class Undoing(HandlerRun run, Func<Task> handler)
+{
+    private readonly HeldJob held = run.Held;
+    private readonly Journal journal = run.Journal;
+    private readonly StepCalls calls = run.Calls;
+
+    // Calls that the journal lacks: steps that a new version has added, or that the job has not come to.
+    private readonly Queue<StepCall> unknown = [];
+    private Task? running;
+
+    private DateTimeOffset Now => held.Store.Time.GetUtcNow();
+
+    /// <summary>A child that has ended, with all that it may have stored.</summary>
+    public static JobRecord ChildOf(StepRecord entry) =>
+        JobRecord.Read(entry.Child) with
+        {
+            Round = entry.ChildRound,
+            HasSteps = true,
+            HasProgress = true,
+        };
+
+    public async Task RunAsync()
+    {
+        try
+        {
+            await journal.ReadAsync().ConfigureAwait(false);
+            await CancelChildrenAsync().ConfigureAwait(false);
+            run.Halt(await UndoAllAsync().ConfigureAwait(false));
+        }
+#pragma warning disable CA1031 // The run throws it again.
+        catch (Exception exception)
+#pragma warning restore CA1031
+        {
+            run.HaltFor(exception);
+        }
+
+        run.Halt(null, new OperationCanceledException(held.Token));
+    }
+
+    /// <summary>Null: the run was cut short.</summary>
+    private async Task<RunEnd?> UndoAllAsync()
+    {
+        List<StepRecord> all = [.. journal.Entries.All.OrderByDescending(entry => entry.Order)];
+        if (all.Exists(entry => entry.IsOpenChild))
+        {
+            return RunEnd.Waiting("its children", null, journal.Entries.Revision);
+        }
+
+        Queue<StepRecord> due = new(all.Where(entry => entry.AwaitsUndo));
+        StepRecord? failed = due.FirstOrDefault(HasFailed);
+        while (failed is null && due.TryPeek(out StepRecord? first))
+        {
+            StepRecord entry = journal.Entries.Find(first.Key)!;
+            if (run.IsHalted || run.Stop.IsCancellationRequested)
+            {
+                return null;
+            }
+
+            if (!entry.AwaitsUndo || HasFailed(entry))
+            {
+                (_, failed) = (due.Dequeue(), entry.AwaitsUndo ? entry : null);
+            }
+            else if (entry.Kind == JobStepKind.Child)
+            {
+                await InChunksAsync(SideBySide(due), UndoChildAsync).ConfigureAwait(false);
+                return RunEnd.Waiting("the undo of its children", null, journal.Entries.Revision);
+            }
+            else if (entry.DueAt > Now && entry.Round == held.Record.Round)
+            {
+                return RunEnd.Waiting($"the undo of the {entry.Subject}", entry.DueAt, journal.Entries.Revision);
+            }
+            else
+            {
+                StepCall? call = await ReachAsync(entry, all[0]).ConfigureAwait(false);
+                await new StepWork(run).UndoAsync(entry, call).ConfigureAwait(false);
+            }
+        }
+
+        // A child that has failed and undone itself leaves the other steps of its parent as they were.
+        bool isUndone = journal.Entries.All.Exists(entry => entry is { State: JobState.Done, Undo: JobUndoState.Done });
+        return failed is not null
+            ? RunEnd.PutAside(
+                $"The undo of the {failed.Subject} has failed. A retry repeats only the undo. {failed.Error}",
+                true
+            )
+            : new("undone", (job, now) =>
+                job.Ended(job.EndsAs!.Value, now) with
+                {
+                    HasUndo = false,
+                    IsUndone = isUndone,
+                }
+            );
+    }
+
+    /// <summary>The last children, as far as each was called before any of them had ended. None rests on another.</summary>
+    private static IEnumerable<StepRecord> SideBySide(IEnumerable<StepRecord> lastFirst)
+    {
+        long lastCalled = 0;
+        foreach (
+            StepRecord child in lastFirst.TakeWhile(one =>
+                one.Kind == JobStepKind.Child && one.Order.Revision > lastCalled
+            )
+        )
+        {
+            lastCalled = Math.Max(lastCalled, child.CalledAt);
+            yield return child;
+        }
+    }
+
+    private static async Task InChunksAsync(IEnumerable<StepRecord> entries, Func<StepRecord, Task> change)
+    {
+        foreach (StepRecord[] some in entries.Chunk(SharedEntries.MostInEntry))
+        {
+            await Task.WhenAll(some.Select(change)).ConfigureAwait(false);
+        }
+    }
+
+    private bool HasFailed(StepRecord entry) => entry.Undo == JobUndoState.Failed && entry.Round == held.Record.Round;
+
+    private Task UndoChildAsync(StepRecord entry) =>
+        journal.EnqueueAsync(
+            entry with
+            {
+                Undo = JobUndoState.Running,
+            },
+            ChildOf(entry).Revived(Now) with
+            {
+                EndsAs = JobState.Cancelled,
+                OrderKey = null,
+            },
+            []
+        );
+
+    private async Task CancelChildrenAsync()
+    {
+        while (
+            journal.Entries.All.FindAll(entry =>
+                entry is { Kind: JobStepKind.Child, State: JobState.Waiting, IsCancelled: false }
+            )
+                is [_, ..] open
+        )
+        {
+            await InChunksAsync(open, CancelAsync).ConfigureAwait(false);
+            await journal.ReadAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>If the child changes meanwhile, nothing is written. The caller tries again.</summary>
+    private async Task CancelAsync(StepRecord entry)
+    {
+        (JobKeys keys, string id) = (journal.KeysOf(entry), journal.ChildId(entry.Name));
+        JobReads reads = new(JobReads.RunnerOf(held.Store, ReadConsistency.AtLeast(new(entry.ModRevision))), keys);
+        (StoredJob? child, _, _) = await reads.JobAsync(id, [], held.Token).ConfigureAwait(false);
+        entry = entry with { IsCancelled = true };
+        await (
+            child is { Record: { IsOpen: true } record } && record.Nonce == JobRecord.Read(entry.Child).Nonce
+                ? journal.WriteAsync(
+                    entry,
+                    [child.Unchanged],
+                    [.. JobWrites.Move(keys, id, child, record.Stopping(JobState.Cancelled), Now)]
+                )
+                : journal.WriteAsync(
+                    entry with
+                    {
+                        State = JobState.Dead,
+                        MayFail = false,
+                        Error = "The child's record is lost.",
+                    },
+                    [journal.HasNoOutcome(entry)]
+                )
+        ).ConfigureAwait(false);
+    }
+
+    /// <summary>Runs the handler until it asks for a step. Null: it does not. No step begins meanwhile.</summary>
+    /// <param name="wanted">The step.</param>
+    /// <param name="last">The last entry of the journal. What the handler asks for behind it, the job had not come to.</param>
+    private async Task<StepCall?> ReachAsync(StepRecord wanted, StepRecord last)
+    {
+        if (running is null)
+        {
+            run.Follow(running = HandlerRun.StartAsync(handler));
+        }
+
+        while (true)
+        {
+            AsyncStateTracker.Token seen = calls.Changed.CurrentState;
+            while (calls.TakeFresh() is { } fresh)
+            {
+                Examine(fresh);
+            }
+
+            if (calls.Find(wanted) is { } call)
+            {
+                return call;
+            }
+
+            if (calls.TryDeliver())
+            {
+                continue;
+            }
+
+            if (running.IsCompleted)
+            {
+                return running.Exception?.InnerException is { } thrown && JobValues.IsForOtherVersion(thrown)
+                    ? throw thrown
+                    : null;
+            }
+
+            // A step that a new version has added stands before the wanted one. It is left out.
+            if (calls.Find(last) is null && unknown.TryDequeue(out StepCall? added))
+            {
+                calls.Deliver(added, null);
+                continue;
+            }
+
+            // A branch may await something that is no step.
+            Task changed = calls.Changed.WaitNextAsync(seen, held.Token).AsTask();
+            await changed
+                .WaitAsync(calls.HasOpen ? TimeSpan.FromSeconds(5) : Timeout.InfiniteTimeSpan)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            held.Token.ThrowIfCancellationRequested();
+            if (!changed.IsCompleted)
+            {
+                return null;
+            }
+        }
+    }
+
+    private void Examine(StepCall call)
+    {
+        if (journal.Entries.Find(call.Key) is not { } entry)
+        {
+            unknown.Enqueue(call);
+        }
+        else if (entry.HasEnded)
+        {
+            calls.NoteEnded(call, entry);
+        }
+    }
+}
