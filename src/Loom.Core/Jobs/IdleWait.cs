@@ -8,8 +8,9 @@ namespace Loom.Store.Jobs;
 /// </summary>
 internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
 {
-    // Timers count elapsed time. A wall clock that is set forward is noticed after this long.
-    private static readonly TimeSpan LongestSleep = TimeSpan.FromSeconds(30);
+    // Timers count elapsed time. A wall clock that is set forward is noticed after this long. A test's clock has no such jumps.
+    private readonly TimeSpan longestSleep =
+        time is Locks.IBrakedClock ? TimeSpan.FromDays(40) : TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(1);
 
     private volatile Sleep? sleeping;
@@ -62,7 +63,7 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
 
         // Timers drop fractions of a millisecond, and would fire just before the moment.
         TimeSpan sleep = TimeSpan.FromMilliseconds(
-            Math.Ceiling(Math.Min((moment - before).TotalMilliseconds, LongestSleep.TotalMilliseconds))
+            Math.Ceiling(Math.Min((moment - before).TotalMilliseconds, longestSleep.TotalMilliseconds))
         );
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(token);
         Task wait = changes.WaitNextAsync(seen, ended.Token).AsTask().WaitAsync(sleep, time, ended.Token);

@@ -131,7 +131,7 @@ public sealed partial class JobClaim
     /// <param name="name">As for a step. The child's id is this job's, then <c>/:</c>, then this name.</param>
     /// <param name="payload">Its type gives the kind.</param>
     /// <param name="options">As for an enqueue, without a key. Default: this job's priority and attempts.</param>
-    /// <param name="queue">Default: this job's. The workers of both queues need the right to write both.</param>
+    /// <param name="queue">Default: this job's, in which a host takes only kinds that it handles. The workers of both queues need rights to both.</param>
     /// <param name="mayFail">As <see cref="StepOptions.MayFail"/>.</param>
     /// <returns>What the child has given to <see cref="SetResult"/>, or the default of the type.</returns>
     /// <exception cref="StepFailedException">Only with <paramref name="mayFail"/>: the child is dead or cancelled.</exception>
@@ -143,6 +143,11 @@ public sealed partial class JobClaim
         bool mayFail = false
     )
     {
+        if (queue is null)
+        {
+            Held.Worker.Queue.RequireKnown(JobKindAttribute.Or<TJob>(options?.Kind), "name the queue in CallAsync");
+        }
+
         JobKeys.CheckName(queue ??= Held.Keys.Queue, nameof(queue));
         string id = Id + JobKeys.ChildSeparator + name;
         JobKeys.CheckId(id, nameof(name));

@@ -181,11 +181,17 @@ public sealed partial class JobClaim
 
     internal RunEnd Completion() => RunEnd.Completed(result, Run.HasUndo, Held.Worker.Options.KeepDone);
 
-    /// <summary>An undo has no limit of attempts but those of its steps.</summary>
+    /// <summary>Runs that undo count their failures on from the job's attempts, and may have as many again.</summary>
     internal RunEnd Failure(string error, Exception? cause) =>
-        Held.Record.EndsAs is null
-            ? RunEnd.Failed(error, Held.Worker.RetryAt(Info with { Error = error }, cause))
-            : RunEnd.Postponed(QueueUpkeep.AfterRefusal);
+        Held.Record.EndsAs is null ? RunEnd.Failed(error, Held.Worker.RetryAt(Info with { Error = error }, cause))
+        : Held.Record.Attempts / 2 >= Held.Record.MaxAttempts ? RunEnd.PutAside(error, hasUndo: true)
+        : new("failed", (job, now) =>
+            job.GivenBack() with
+            {
+                Attempts = job.Attempts + 1,
+                DueAt = now + QueueUpkeep.AfterRefusal,
+            }
+        );
 
     /// <summary>Reads what is not in the record.</summary>
     internal async ValueTask LoadAsync()

@@ -50,7 +50,7 @@ internal static class JobWrites
             AddEnd(keys, id, from.Record, to, writes);
         }
 
-        DropData(keys, last, to, writes);
+        DropData(keys, from?.Record.HasPayload == true ? from.Record : last, to, writes);
         DropData(keys, from?.Record.Next is { IsEmpty: false } next ? JobRecord.Read(next) : null, to, writes);
         return writes;
     }

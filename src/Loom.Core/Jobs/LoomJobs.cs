@@ -130,7 +130,7 @@ public sealed partial class LoomJobs
                 }
                 else if (
                     await DetailsAsync(job, cancellationToken).ConfigureAwait(false)
-                    is not { Info.EndedAt: null }
+                    is not { Info.State: JobState.Waiting or JobState.Running }
                         and var ended
                 )
                 {

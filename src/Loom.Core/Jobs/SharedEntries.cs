@@ -77,7 +77,15 @@ internal sealed class SharedEntries(TransactionRunner run)
     {
         for (bool isFirst = true; Take(isFirst) is { } batch; isFirst = false)
         {
-            await Task.WhenAll(batch.Chunk(MostInEntry).Select(SendAsync)).ConfigureAwait(false);
+            // The store checks all conditions of an entry against the state before it. So two changes of one job would both
+            // hold. The second goes alone.
+            HashSet<KeyRange> changed = [];
+            ILookup<bool, Waiter> byRival = batch.ToLookup(one =>
+                batch.Count > 1
+                && one.Transaction.Compares.Count(on => on.Target == CompareTarget.Mod && !changed.Add(on.Range)) > 0
+            );
+            await Task.WhenAll(byRival[false].Chunk(MostInEntry).Concat(byRival[true].Chunk(1)).Select(SendAsync))
+                .ConfigureAwait(false);
         }
     }
 

@@ -1,0 +1,203 @@
+using Loom.TestSupport;
+using NUnit.Framework;
+using static System.TimeSpan;
+using static Loom.Store.Tests.Jobs.Steps.StepQueue;
+
+namespace Loom.Store.Tests.Jobs.Steps;
+
+/// <summary>Goal: a job that waits costs its worker nothing, and no signal is lost or used twice.</summary>
+public sealed class WaitTests
+{
+    private static async Task AwaitApprovalAsync(JobClaim job, CancellationToken ct) =>
+        job.SetResult(await job.WaitForSignalAsync<string>("approve", FromDays(3)));
+
+    [Test]
+    public async Task A_job_of_three_days_costs_a_test_a_few_writes_and_leaves_nothing()
+    {
+        await using StepQueue queue = new((job, _) => job.SleepAsync("pause", FromDays(3)));
+
+        JobInfo waiting = await queue.BeginAsync(advance: FromDays(3) - FromSeconds(1));
+        Assert.That((waiting.State, waiting.WaitsFor), Is.EqualTo((JobState.Waiting, "sleep 'pause'")));
+        JobInfo done = await queue.RunAsync(FromSeconds(1));
+
+        Assert.That((done.State, done.Attempts, done.EndedAt), Is.EqualTo((JobState.Done, 1, waiting.DueAt)));
+        Assert.That((await queue.Test.Store.GetInfoAsync()).Revision.Number, Is.LessThan(30));
+        await queue.Test.RunJobsAsync(FromHours(2));
+        Assert.That(queue.Keys, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_signal_before_the_wait_is_kept_the_first_value_stands_and_one_job_uses_it()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+        await queue.EnqueueAsync();
+        await queue.EnqueueAsync(id: "other");
+
+        await queue.Jobs.SignalAsync(Id, "approve", "declined");
+        await queue.Jobs.SignalAsync(Id, "approve", "declined");
+        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "approved"), "the first one stands");
+        queue.Start();
+        await queue.RunAsync();
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("declined"));
+        Assert.That((await queue.InfoAsync("other")).WaitsFor, Is.EqualTo("signal 'approve'"));
+        await queue.EnqueueAsync(new() { Replace = true });
+        Assert.That(
+            (await queue.RunAsync()).WaitsFor,
+            Is.EqualTo("signal 'approve'"),
+            "nor does a later job with its id"
+        );
+    }
+
+    [Test]
+    public async Task A_signal_for_an_unknown_or_ended_job_or_after_its_timeout_is_refused()
+    {
+        await using StepQueue queue = new(
+            async (job, ct) =>
+            {
+                await Task.WhenAny(AwaitApprovalAsync(job, ct));
+                await job.SleepAsync("pause", FromDays(1));
+            }
+        );
+        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "no such job");
+
+        await queue.BeginAsync(advance: FromDays(3));
+        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "timed out");
+
+        Assert.That((await queue.RunAsync(FromDays(1))).State, Is.EqualTo(JobState.Done));
+        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "another", "yes"), "has ended");
+    }
+
+    [Test]
+    public async Task A_timeout_that_is_not_caught_fails_the_job_for_good_and_a_retry_waits_again()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+
+        JobInfo dead = await queue.BeginAsync(advance: FromDays(3));
+        Assert.That(dead.State, Is.EqualTo(JobState.Dead));
+        Assert.That(dead.Error, Does.Contain("No signal has come within 3.00:00:00"));
+
+        await queue.Jobs.RetryAsync(Id);
+        await queue.RunAsync(FromDays(2));
+        await queue.Jobs.SignalAsync(Id, "approve", "late");
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("late"));
+    }
+
+    [Test]
+    public async Task A_signal_and_a_cancel_commit_with_the_senders_records_or_not_at_all()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+        await queue.EnqueueAsync(id: "old");
+        await queue.BeginAsync();
+        async ValueTask SendAsync(string id) =>
+            await queue.Test.Store.CommitAsync(t =>
+            {
+                queue.Jobs.Cancel(t.Put("approved", id), "old");
+                queue.Jobs.Signal(t, id, "approve", "ann");
+                queue.Jobs.Signal(t, id, "comment", "fine");
+            });
+
+        await RefusedAsync(() => SendAsync("unknown"), "no such job");
+        Assert.That(
+            (queue.Test.Store.Get("approved"u8.ToArray()), (await queue.InfoAsync("old")).EndsAs),
+            Is.EqualTo((default(KeyValue), default(JobState?)))
+        );
+        await SendAsync(Id);
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("ann"));
+        Assert.That((await queue.EndAsync("old")).Info.State, Is.EqualTo(JobState.Cancelled));
+    }
+
+    [Test]
+    public async Task A_signal_reaches_a_job_whose_other_step_still_runs()
+    {
+        await using StepQueue queue = new();
+        TaskCompletionSource heard = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        queue["main"] = async (job, ct) =>
+        {
+            Task work = job.StepAsync("work", _ => heard.Task);
+            await AwaitApprovalAsync(job, ct);
+            heard.SetResult();
+            await work;
+        };
+        queue.Start();
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(async () => (await queue.Jobs.ListStepsAsync(Id)).Count == 1, "the wait has begun");
+
+        await queue.Jobs.SignalAsync(Id, "approve", "ann");
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("ann"));
+    }
+
+    [Test]
+    public async Task No_signal_is_lost_that_races_with_the_job_leaving_its_worker()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+        queue.Start();
+        queue.Start();
+
+        await Parallel.ForAsync(0, 300, async (number, ct) =>
+        {
+            await queue.EnqueueAsync(id: $"{number}");
+            for (int pause = number % 12; pause > 0; pause--)
+            {
+                await queue.Test.Store.PutAsync($"pause/{number}", pause, cancellationToken: ct);
+            }
+
+            await queue.Jobs.SignalAsync($"{number}", "approve", $"v{number}", ct);
+            Assert.That((await queue.EndAsync($"{number}")).GetResult<string>(), Is.EqualTo($"v{number}"));
+        });
+    }
+
+    [Test]
+    public async Task A_job_that_waits_has_no_place_and_no_share_of_a_limit_and_keeps_its_order()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+        queue["plain"] = (job, _) => queue.Note(job.Id);
+        await queue.Jobs.SetLimitAsync(1);
+        StepQueue.Worker first = queue.Start(options => options.Concurrency = 1);
+        JobOptions tenant = new() { ConcurrencyKey = "tenant" };
+        await queue.EnqueueAsync(tenant with { OrderKey = "c7" });
+        await queue.RunAsync();
+
+        await queue.EnqueueAsync(tenant with { OrderKey = "c7", Kind = "plain" }, "delete c7");
+        await queue.EnqueueAsync(tenant with { OrderKey = "c8", Kind = "plain" }, "create c8");
+        await queue.RunAsync();
+        await first.StopAsync();
+        queue.Start();
+        await queue.RunAsync();
+        Assert.That(queue.Notes, Is.EqualTo("create c8"));
+
+        await queue.Jobs.SignalAsync(Id, "approve", "ann");
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "create c8, delete c7")));
+    }
+
+    [Test]
+    public async Task The_worker_keeps_nothing_of_a_handler_that_waits()
+    {
+        await using StepQueue queue = new();
+        WeakReference? state = null;
+        queue["main"] = async (job, ct) =>
+        {
+            object own = new();
+            state = new(own);
+            await AwaitApprovalAsync(job, ct);
+            GC.KeepAlive(own);
+        };
+
+        await queue.BeginAsync();
+
+        await Wait.UntilAsync(() =>
+        {
+            GC.Collect();
+            return !state!.IsAlive;
+        });
+    }
+
+    private static async Task RefusedAsync(Func<ValueTask> send, string why)
+    {
+        LoomException refusal = (await Assert.CatchAsync<LoomException>(async () => await send()))!;
+        Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.SignalRefused));
+        Assert.That(refusal.Message, Does.Contain(why));
+    }
+}
