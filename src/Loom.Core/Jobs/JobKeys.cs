@@ -64,7 +64,7 @@ internal sealed class JobKeys
     /// <summary>Each worker has one key, under its lease.</summary>
     public Family Worker => field ??= new(root + "/live/worker/");
 
-    /// <summary>The order keys whose first job is parked (J8).</summary>
+    /// <summary>The order keys whose first job is parked (J7).</summary>
     public Family Order => field ??= new(root + "/live/order/");
 
     /// <summary><c>NUMBER/KEY</c>: a job with this concurrency key runs (J8).</summary>

@@ -41,7 +41,7 @@ internal sealed partial record JobRecord
 
     public static string Cut(string text, int most = LongestError) => text.Length <= most ? text : text[..most];
 
-    /// <summary>Of the jobs in an order, only one that has run may be parked. It is the first (J8).</summary>
+    /// <summary>Of the jobs in an order, only one that has run may be parked. It is the first (J7).</summary>
     public bool IsParked(DateTimeOffset now) =>
         State == JobState.Waiting
         && DueAt - now > (IsReleasedOnTime ? TimeSpan.Zero : 2 * Lead)

@@ -1,7 +1,7 @@
 namespace Loom.Store.Jobs;
 
 /// <summary>
-/// Which jobs their order key and their concurrency key let begin (J8). New jobs enter an order behind all others, so a
+/// Which jobs their order key and their concurrency key let begin (J7, J8). New jobs enter an order behind all others, so a
 /// job that is first in an old view is first for good. The store checks the slots. Not safe from several threads.
 /// </summary>
 internal sealed class KeyLimits

@@ -111,7 +111,9 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
         else if (entry is { State: JobState.Dead } && !entry.IsRetried(held.Record.Round))
         {
             // At once: the branches beside it must not go on with a job that will be undone.
-            run.Halt(RunEnd.Failed($"The {entry.Subject} has failed: {entry.Error}", retryAt: null));
+            run.Halt(
+                RunEnd.Failed($"The {entry.Subject} has failed (MayFail is not set): {entry.Error}", retryAt: null)
+            );
         }
         else if (!work.TryBegin(call, entry, now))
         {

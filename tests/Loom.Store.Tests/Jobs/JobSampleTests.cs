@@ -1,3 +1,4 @@
+using Loom.Store.Jobs;
 using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
@@ -62,8 +63,7 @@ internal sealed class JobSampleTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
-    public async Task A_host_runs_the_steps_of_a_graph_and_a_schedule_by_the_clock_of_a_test()
+    public async Task A_host_runs_a_schedule_by_the_clock_of_a_test()
     {
         await using LoomTestStore test = new();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
@@ -71,20 +71,6 @@ internal sealed class JobSampleTests
         using IHost host = builder.Build();
         await host.StartAsync();
         LoomJobs jobs = host.Services.GetRequiredService<LoomJobs>();
-
-        // sample: graph
-        JobGraph graph = new();
-        graph.Add("network", new CreateNetwork("c7"));
-        graph.Add("vm1", new CreateVm("small"), after: ["network"]);
-        graph.Add("vm2", new CreateVm("large"), after: ["network"]);
-        graph.OnFailure(new DeleteCluster("c7"));
-
-        await jobs.EnqueueAsync(graph, new JobOptions { Key = "c7" });
-        JobDetails? ended = await jobs.WaitAsync("c7"); // done, dead or cancelled
-        // end
-
-        Assert.That(ended!.Info.State, Is.EqualTo(JobState.Done));
-        Assert.That((await jobs.GetAsync("c7/:vm2"))!.GetResult<string>(), Is.EqualTo("a large machine in c7-net"));
 
         // sample: clock
         await jobs.ScheduleAsync("hourly", "@hourly", new CreateNetwork("c8"));
@@ -134,8 +120,8 @@ internal sealed class JobSampleTests
         await using LoomTestCluster cluster = new();
         cluster.Cut("east");
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        LoomBuilder loom = builder.Services.AddLoom().AddJobSchedule("q", "s", "@daily");
-        Assert.That(() => loom.AddJobSchedule("q", "s", "often"), Throws.ArgumentException);
+        LoomBuilder loom = builder.Services.AddLoom().AddJobSchedule("q", "s", "@daily", new Mail("ann"));
+        Assert.That(() => loom.AddJobSchedule("q", "s", "often", new Mail("ann")), Throws.ArgumentException);
         builder.Services.UseLoomTestStore(cluster.StartProcess("east"));
         using IHost host = builder.Build();
         await host.StartAsync();
@@ -152,7 +138,7 @@ internal sealed class JobSampleTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
         await using JobWorker worker = jobs.OpenWorker();
-        await jobs.EnqueueAsync(default);
+        await jobs.EnqueueAsync(new Mail("ann"));
         await using JobClaim job = await worker.NextAsync();
         int builds = 0;
         await job.CompleteAsync(async t =>
@@ -167,21 +153,24 @@ internal sealed class JobSampleTests
         Assert.That((await jobs.InfoAsync(job.Id)).State, Is.EqualTo(JobState.Done));
     }
 
-    [Test]
-    public void The_page_holds_these_very_lines(
-        [Values("enqueue", "schedule", "host", "handler", "readme", "graph", "step", "clock")] string sample
-    )
+    [TestCase("README.md", "readme")]
+    [TestCase("README.md", "steps")]
+    [TestCase("docs/embed/jobs.md", "enqueue")]
+    [TestCase("docs/embed/jobs.md", "schedule")]
+    [TestCase("docs/embed/jobs.md", "host")]
+    [TestCase("docs/embed/jobs.md", "handler")]
+    [TestCase("docs/embed/job-steps.md", "steps")]
+    [TestCase("docs/embed/job-steps.md", "commit")]
+    [TestCase("docs/embed/job-steps.md", "signal")]
+    [TestCase("docs/embed/job-steps.md", "kills")]
+    [TestCase("docs/embed/testing.md", "clock")]
+    public void The_page_holds_these_very_lines(string path, string sample)
     {
-        string path = sample switch
-        {
-            "readme" => "README.md",
-            "graph" or "step" => "docs/embed/job-graphs.md",
-            "clock" => "docs/embed/testing.md",
-            _ => "docs/embed/jobs.md",
-        };
         string page = File.ReadAllText(Path.Combine(TestRun.Repository, path));
-        string here = File.ReadAllText(
-            Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Jobs/JobSampleTests.cs")
+        string here = string.Concat(
+            ((string[])["JobSampleTests.cs", "Steps/StepSampleTests.cs"]).Select(file =>
+                File.ReadAllText(Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Jobs", file))
+            )
         );
         Assert.That(
             EmbeddingSampleTests.Lines(page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0]),
@@ -195,30 +184,14 @@ internal sealed class JobSampleTests
 
     private sealed record CreateNetwork(string Cluster);
 
-    private sealed record CreateVm(string Size);
-
-    private sealed record DeleteCluster(string Cluster);
-
-    private sealed class Builder : IJobHandler<CreateNetwork>, IJobHandler<CreateVm>, IJobHandler<DeleteCluster>
+    private sealed class Builder : IJobHandler<CreateNetwork>
     {
-        // sample: step
-        public async Task RunAsync(CreateVm payload, JobClaim job, CancellationToken cancellationToken)
-        {
-            string? subnet = await job.GetResultAsync<string>("network", cancellationToken);
-            job.SetResult($"a {payload.Size} machine in {subnet}"); // stored with the completion
-        }
-
-        // end
-
-        public async Task RunAsync(CreateNetwork payload, JobClaim job, CancellationToken cancellationToken) =>
-            job.SetResult($"{payload.Cluster}-net");
-
-        public Task RunAsync(DeleteCluster payload, JobClaim job, CancellationToken cancellationToken) =>
+        public Task RunAsync(CreateNetwork payload, JobClaim job, CancellationToken cancellationToken) =>
             Task.CompletedTask;
     }
 
     // sample: handler
-    [JobKind("export")] // optional: without it, the kind is the type's name
+    [JobKind("export")] // optional: without it, the kind is the type's full name
     public sealed record Export(string User, int Pages);
 
     public sealed class Exporter : IJobHandler<Export>
