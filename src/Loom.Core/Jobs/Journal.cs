@@ -34,7 +34,8 @@ internal sealed class Journal(HeldJob held)
         bool isWritten = await WriteAsync(
                 entry with
                 {
-                    Child = child.ToBytes(),
+                    // The record for an undo is cancelled, and has no order. A later retry must not begin with that one.
+                    Child = entry.State == JobState.Waiting ? child.ToBytes() : entry.Child,
                     Begun = Entries.Revision,
                     CalledAt = entry.State == JobState.Waiting ? Entries.Revision : entry.CalledAt,
                     IsCancelled = false,

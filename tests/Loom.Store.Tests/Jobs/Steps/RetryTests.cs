@@ -1,0 +1,37 @@
+using NUnit.Framework;
+using static System.TimeSpan;
+using static Loom.Store.Tests.Jobs.Steps.StepQueue;
+
+namespace Loom.Store.Tests.Jobs.Steps;
+
+/// <summary>Goal: a retry takes back the failures that have ended a job, and no others.</summary>
+public sealed class RetryTests
+{
+    [Test]
+    public async Task A_child_that_its_parent_has_undone_begins_anew_in_its_order()
+    {
+        await using StepQueue queue = new();
+        bool isBroken = true;
+        queue["child"] = async (job, _) =>
+        {
+            await job.StepAsync(
+                "vm",
+                _ => queue.Note("vm"),
+                _ => isBroken ? throw new IOException("no") : queue.Note("undo vm"),
+                new() { MaxAttempts = 1 }
+            );
+            await (isBroken ? queue.Fail(job, "boot") : queue.Step(job, "boot"));
+        };
+        queue["main"] = (job, _) => job.CallAsync("a", "", Of("child") with { OrderKey = "rack" });
+        Assert.That((await queue.BeginAsync()).EndsAs, Is.EqualTo(JobState.Dead));
+        isBroken = false;
+        await queue.Jobs.RetryAsync(Id);
+        Assert.That(await queue.RunAsync() is { State: JobState.Dead, EndsAs: null });
+
+        await queue.Jobs.RetryAsync(Id);
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+        Assert.That(queue.Notes, Is.EqualTo("vm, boot, undo vm, vm, boot"));
+        Assert.That((await queue.InfoAsync(Id + "/:a")).OrderKey, Is.EqualTo("rack"));
+    }
+}
