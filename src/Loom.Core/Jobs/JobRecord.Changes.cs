@@ -165,6 +165,7 @@ internal sealed partial record JobRecord
         {
             State = JobState.Waiting,
             Round = Round + 1,
+            Revival = Round + 1,
             Attempts = 0,
             Turn = 0,
             Suspects = null,

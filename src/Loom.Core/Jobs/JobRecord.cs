@@ -49,8 +49,11 @@ internal sealed partial record JobRecord
 
     public int Takeovers { get; set; }
 
-    /// <summary>How often the job was retried. A step or an undo that failed in an earlier round runs again.</summary>
+    /// <summary>How often the job was retried. A step or an undo of an earlier round is due, with all its attempts.</summary>
     public int Round { get; set; }
+
+    /// <summary>The round that began when the job last went on after its end. Only earlier failures are taken back.</summary>
+    public int Revival { get; set; }
 
     /// <summary>How often the job has begun anew after an undo.</summary>
     public int Restarts { get; set; }
@@ -205,6 +208,7 @@ internal sealed partial record JobRecord
         job.ParentQueue = fields.Of(job.ParentQueue);
         job.ParentData = fields.Of(job.ParentData);
         job.Next = fields.Of(job.Next);
+        job.Revival = fields.Of(job.Revival);
     }
 
     private JobFailure[] ReadFailures()

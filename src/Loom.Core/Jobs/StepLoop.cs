@@ -108,7 +108,7 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
         {
             calls.NoteEnded(call, entry);
         }
-        else if (entry is { State: JobState.Dead } && !entry.IsRetried(held.Record.Round))
+        else if (entry is { State: JobState.Dead } && !entry.IsRetried(held.Record))
         {
             // At once: the branches beside it must not go on with a job that will be undone.
             run.Halt(

@@ -97,8 +97,8 @@ internal sealed record StepRecord
     public byte[] ToBytes() => Fields.Write(this, Layout);
 
     /// <summary>A failure that has ended the job does not count after a retry.</summary>
-    public bool IsRetried(int round) =>
-        State == JobState.Dead && !MayFail && Round < round && Undo != JobUndoState.Failed;
+    public bool IsRetried(JobRecord job) =>
+        State == JobState.Dead && !MayFail && Round < job.Revival && Undo != JobUndoState.Failed;
 
     /// <summary>The entry of a child that has ended, from the child's last record.</summary>
     public StepRecord With(JobRecord outcome, long revision)

@@ -34,4 +34,23 @@ public sealed class RetryTests
         Assert.That(queue.Notes, Is.EqualTo("vm, boot, undo vm, vm, boot"));
         Assert.That((await queue.InfoAsync(Id + "/:a")).OrderKey, Is.EqualTo("rack"));
     }
+
+    [Test]
+    public async Task A_retry_of_a_job_that_waits_does_not_take_back_a_later_cancel_of_its_child()
+    {
+        await using StepQueue queue = new();
+        queue["child"] = async (job, _) =>
+        {
+            await queue.Step(job, "charge");
+            await job.SleepAsync("pause", FromDays(1));
+        };
+        queue["main"] = (job, _) => job.CallAsync("a", "", Of("child"));
+        await queue.BeginAsync();
+        await queue.Jobs.RetryAsync(Id);
+        await queue.RunAsync();
+
+        await queue.Jobs.CancelAsync(Id + "/:a");
+
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "charge, undo charge")));
+    }
 }
