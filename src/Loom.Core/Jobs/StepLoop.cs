@@ -177,14 +177,15 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
         {
             run.Halt(null, exception);
 
-            // The handler has recorded nothing after this failure, so a retry may take it back.
-            if (
-                exception is StepFailedException failure
-                && Entries.All.MaxBy(entry => entry.Order) is { State: JobState.Dead } last
-                && last.Name == failure.Step
-            )
+            // Nothing has finished after these failures, so a retry may take them back. Task.WhenAll throws only one.
+            List<StepRecord> last =
+            [
+                .. Entries.All.OrderByDescending(entry => entry.Order).TakeWhile(entry => entry.State == JobState.Dead),
+            ];
+            if (exception is StepFailedException failure && last.Exists(entry => entry.Name == failure.Step))
             {
-                await run.Journal.WriteAsync(last with { MayFail = false }).ConfigureAwait(false);
+                await Task.WhenAll(last.Select(entry => run.Journal.WriteAsync(entry with { MayFail = false })))
+                    .ConfigureAwait(false);
             }
         }
     }

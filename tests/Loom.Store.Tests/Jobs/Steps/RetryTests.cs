@@ -53,4 +53,24 @@ public sealed class RetryTests
 
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "charge, undo charge")));
     }
+
+    [Test]
+    public async Task A_retry_waits_again_for_all_signals_that_have_timed_out_side_by_side()
+    {
+        await using StepQueue queue = new(
+            (job, _) =>
+                Task.WhenAll(
+                    job.WaitForSignalAsync<bool>("ann", FromDays(1)),
+                    job.WaitForSignalAsync<bool>("bob", FromDays(2))
+                )
+        );
+        Assert.That((await queue.BeginAsync(advance: FromDays(3))).State, Is.EqualTo(JobState.Dead));
+
+        await queue.Jobs.RetryAsync(Id);
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Waiting));
+        await queue.Jobs.SignalAsync(Id, "ann", true);
+        await queue.Jobs.SignalAsync(Id, "bob", true);
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+    }
 }
