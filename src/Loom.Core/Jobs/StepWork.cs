@@ -287,6 +287,8 @@ internal sealed class StepWork(HandlerRun run)
                 Func<TransactionBuilder, Task>? earlier = Commit;
                 Commit = async transaction =>
                 {
+                    // It belongs to the step: it has the step's idempotency key, and must not wait for the step's end.
+                    Current.Value = this;
                     await (earlier?.Invoke(transaction) ?? Task.CompletedTask).ConfigureAwait(false);
                     await build(transaction).ConfigureAwait(false);
                 };
