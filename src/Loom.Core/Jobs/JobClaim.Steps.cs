@@ -88,6 +88,13 @@ public sealed partial class JobClaim
     }
 
     /// <inheritdoc cref="CommitWithStep(Func{TransactionBuilder, Task})"/>
+    public void CommitWithStep(Func<TransactionBuilder, ValueTask> build)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        CommitWithStep(transaction => build(transaction).AsTask());
+    }
+
+    /// <inheritdoc cref="CommitWithStep(Func{TransactionBuilder, Task})"/>
     public void CommitWithStep(Action<TransactionBuilder> build)
     {
         ArgumentNullException.ThrowIfNull(build);

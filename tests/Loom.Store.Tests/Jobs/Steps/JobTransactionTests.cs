@@ -26,4 +26,18 @@ public sealed class JobTransactionTests
             Is.EqualTo(System.Text.Encoding.UTF8.GetBytes(sent!))
         );
     }
+
+    [Test]
+    public async Task A_step_awaits_a_transaction_whose_function_returns_a_value_task()
+    {
+        await using StepQueue queue = new(PayAsync);
+
+        Assert.That((await queue.BeginAsync(new() { MaxAttempts = 1 })).Error, Does.Contain("no such account"));
+    }
+
+    private static Task PayAsync(JobClaim job, CancellationToken _) => job.StepAsync("pay", _ =>
+        {
+            job.CommitWithStep(_ => ValueTask.FromException(new IOException("no such account")));
+            return Task.CompletedTask;
+        });
 }
