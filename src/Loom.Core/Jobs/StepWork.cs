@@ -210,6 +210,11 @@ internal sealed class StepWork(HandlerRun run)
                 );
             }
         }
+        catch (LoomException refusal) when (hasReturned && !attempt.IsUndo && SharedEntries.IsTooLarge(refusal))
+        {
+            // A mistake, which no further attempt mends.
+            throw;
+        }
         catch (Exception exception) when (!hasReturned || (done is not null && attempt.Commit is not null))
         {
             if (

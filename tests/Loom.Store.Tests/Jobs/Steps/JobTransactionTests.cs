@@ -35,6 +35,30 @@ public sealed class JobTransactionTests
         Assert.That((await queue.BeginAsync(new() { MaxAttempts = 1 })).Error, Does.Contain("no such account"));
     }
 
+    [Test]
+    public async Task A_result_that_is_too_large_undoes_nothing_also_if_its_step_commits_records()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "first");
+            await job.StepAsync(
+                "large",
+                async _ =>
+                {
+                    await queue.Note("large");
+                    job.CommitWithStep(t => t.Put("record", "x"));
+                    return new byte[8 << 20];
+                },
+                options: new() { MaxAttempts = 2 }
+            );
+        };
+
+        JobInfo dead = await queue.BeginAsync(advance: FromMinutes(1));
+
+        Assert.That((dead.State, queue.Notes), Is.EqualTo((JobState.Dead, "first, large")));
+    }
+
     private static Task PayAsync(JobClaim job, CancellationToken _) => job.StepAsync("pay", _ =>
         {
             job.CommitWithStep(_ => ValueTask.FromException(new IOException("no such account")));
