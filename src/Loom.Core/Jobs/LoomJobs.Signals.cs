@@ -141,7 +141,8 @@ public sealed partial class LoomJobs
         string? wrong =
             wait is { State: JobState.Done } ? "It has another value, and the first one stands"
             : job.Record.Settled(now) is not { IsOpen: true, EndsAs: null } ? "The job has ended, or is being undone"
-            : wait is { State: JobState.Dead } && !wait.IsRetried(job.Record) ? "Its wait has timed out"
+            : wait?.DueAt <= now || (wait is { State: JobState.Dead } && !wait.IsRetried(job.Record))
+                ? "Its wait has timed out"
             : null;
         StepRecord signal = new()
         {
