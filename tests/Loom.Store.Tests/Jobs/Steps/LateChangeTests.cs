@@ -22,4 +22,27 @@ public sealed class LateChangeTests
 
         Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.SignalRefused));
     }
+
+    [Test]
+    public async Task A_cancel_reaches_a_handler_that_computes_after_a_step()
+    {
+        await using StepQueue queue = new();
+        TaskCompletionSource<bool> cancelled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource computes = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        queue["main"] = async (job, ct) =>
+        {
+            await queue.Step(job, "first");
+            computes.SetResult();
+            cancelled.SetResult(ct.WaitHandle.WaitOne(Wait.Timeout));
+            ct.ThrowIfCancellationRequested();
+        };
+        queue.Start(options => options.DrainTimeout = FromMilliseconds(10));
+        await queue.EnqueueAsync();
+        await computes.Task.WaitAsync(Wait.Timeout);
+
+        await queue.Jobs.CancelAsync(Id);
+
+        Assert.That(await cancelled.Task);
+        Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(JobState.Cancelled));
+    }
 }
