@@ -155,9 +155,12 @@ internal sealed partial record JobRecord
             ? job.Ended(end, now)
             : job;
 
+    /// <summary>Null: no job waits to take this one's place.</summary>
+    public JobRecord? Replacement() => Next.IsEmpty ? null : Read(Next);
+
     /// <summary>Null: no job takes this one's place now.</summary>
     public JobRecord? Successor() =>
-        Next.IsEmpty || AwaitsUndo || State == JobState.Running || (IsOpen && HasSteps) ? null : Read(Next);
+        AwaitsUndo || State == JobState.Running || (IsOpen && HasSteps) ? null : Replacement();
 
     /// <summary>A job that has ended goes on. One whose undo has failed repeats only that.</summary>
     public JobRecord Revived(DateTimeOffset now) =>

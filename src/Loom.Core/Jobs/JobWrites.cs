@@ -12,7 +12,7 @@ internal static class JobWrites
     /// <param name="keys">Of the job's queue.</param>
     /// <param name="id">The job's id.</param>
     /// <param name="from">Null: there is no such job yet.</param>
-    /// <param name="to">Null: the job is forgotten. These are deletes only, so a full store takes them.</param>
+    /// <param name="to">Null: the job is forgotten. Unless another waits for its place, these are deletes, which a full store takes.</param>
     /// <param name="now">The date.</param>
     /// <param name="lease">For the record of a job that is done.</param>
     public static List<Operation> Move(
@@ -26,7 +26,7 @@ internal static class JobWrites
     {
         List<Operation> writes = new(2);
         JobRecord? last = (to = to?.Settled(now)) ?? from?.Record;
-        to = to?.Successor() ?? to;
+        to = to is null ? last?.Replacement() : to.Successor() ?? to;
         JobKeys.Family? folder = to is null ? null : FolderOf(keys, id, to, now);
 
         // The put comes first, so a worker's view never finds the job gone between the two.
@@ -138,7 +138,7 @@ internal static class JobWrites
             job is { ParentData: null }
             && (job.HasPayload || job.HasProgress || job.HasSteps || job.HasJournal)
             && job.Nonce != stays?.Nonce
-            && (stays is not { Next.IsEmpty: false } || job.Nonce != JobRecord.Read(stays.Next).Nonce)
+            && job.Nonce != stays?.Replacement()?.Nonce
         )
         {
             writes.Add(new DeleteOperation(keys.DataOf(job).All));

@@ -45,4 +45,30 @@ public sealed class LateChangeTests
         Assert.That(await cancelled.Task);
         Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(JobState.Cancelled));
     }
+
+    [Test]
+    public async Task A_job_that_waits_to_replace_a_dead_one_begins_when_that_one_is_forgotten([Values] bool isRemoved)
+    {
+        await using StepQueue queue = new();
+        queue["next"] = (job, _) => queue.Note($"next {job.GetPayload<string>().Length}");
+        queue["main"] = async (job, _) =>
+        {
+            await job.StepAsync(
+                "vm",
+                _ => Task.CompletedTask,
+                _ => throw new IOException("no"),
+                new() { MaxAttempts = 1 }
+            );
+            await job.WaitForSignalAsync<bool>("approve", FromDays(1));
+        };
+        await queue.BeginAsync();
+        await queue.Jobs.EnqueueAsync(new string('x', 1000), Of("next") with { Key = Id, Replace = true });
+        Assert.That((await queue.RunAsync(FromDays(2))).State, Is.EqualTo(JobState.Dead));
+
+        Assert.That(!isRemoved || await queue.Jobs.RemoveAsync(Id));
+        await queue.Test.RunJobsAsync(FromDays(15));
+
+        Assert.That(queue.Notes, Is.EqualTo("next 1000"));
+        Assert.That(queue.Keys, Is.Empty);
+    }
 }
