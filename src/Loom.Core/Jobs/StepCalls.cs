@@ -94,11 +94,12 @@ internal sealed class StepCalls
     }
 
     /// <summary>The place for an end that the caller writes now. No later end is delivered until the call is examined again.</summary>
-    public StepOrder Reserve(StepCall call, long revision)
+    public StepOrder Reserve(StepCall call, StepEntries entries)
     {
         lock (gate)
         {
-            writing.Add((call.Writing ??= new(revision, ++sequence)));
+            // The revision is read under the lock. Otherwise a later end could be delivered before this one has its place.
+            writing.Add((call.Writing ??= new(entries.Revision, ++sequence)));
             return call.Writing.Value;
         }
     }

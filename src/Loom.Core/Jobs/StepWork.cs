@@ -140,7 +140,7 @@ internal sealed class StepWork(HandlerRun run)
         entry with
         {
             State = error is null ? JobState.Done : JobState.Dead,
-            Order = run.Calls.Reserve(call, journal.Entries.Revision),
+            Order = run.Calls.Reserve(call, journal.Entries),
             EndedAt = Now,
             DueAt = null,
             Error = error ?? entry.Error,
