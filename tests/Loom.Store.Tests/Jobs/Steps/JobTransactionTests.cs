@@ -59,6 +59,47 @@ public sealed class JobTransactionTests
         Assert.That((dead.State, queue.Notes), Is.EqualTo((JobState.Dead, "first, large")));
     }
 
+    [Test]
+    public async Task One_transaction_changes_a_job_twice(
+        [Values("signals", "cancel", "enqueue", "replace")] string how
+    )
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            await job.WaitForSignalAsync<int>("a", FromDays(1));
+            await job.WaitForSignalAsync<int>("b", FromDays(1));
+        };
+        queue["next"] = (_, _) => Task.CompletedTask;
+        queue.Start();
+        await (how == "enqueue" ? Task.CompletedTask : queue.EnqueueAsync());
+        await queue.Test.RunJobsAsync();
+
+        await queue.Test.Store.CommitAsync(t =>
+        {
+            if (how == "enqueue")
+            {
+                queue.Jobs.Enqueue(t, "", Of("main") with { Key = Id });
+            }
+
+            queue.Jobs.Signal(t, Id, "a", 1);
+            queue.Jobs.Signal(t, Id, "b", 2);
+            if (how is "cancel" or "replace")
+            {
+                queue.Jobs.Cancel(t, Id);
+            }
+
+            if (how == "replace")
+            {
+                queue.Jobs.Enqueue(t, "", Of("next") with { Key = Id, Replace = true });
+            }
+        });
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(how == "cancel" ? JobState.Cancelled : JobState.Done));
+        await queue.Test.RunJobsAsync(FromDays(15));
+        Assert.That(queue.Keys, Is.Empty);
+    }
+
     private static Task PayAsync(JobClaim job, CancellationToken _) => job.StepAsync("pay", _ =>
         {
             job.CommitWithStep(_ => ValueTask.FromException(new IOException("no such account")));
