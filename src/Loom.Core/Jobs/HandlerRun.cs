@@ -227,14 +227,7 @@ internal sealed class HandlerRun(HeldJob held, CancellationToken stop)
             if (calls is null)
             {
                 (Journal, calls) = (new Journal(held), new StepCalls());
-                held.Changed = () =>
-                {
-                    // The loop cancels sooner if it can. But a handler that computes after a step has the loop's thread.
-                    if (Calls.Wake() && held.IsStopped)
-                    {
-                        held.Cancel(held.Worker.Options.DrainTimeout);
-                    }
-                };
+                held.Changed = () => Calls.Wake();
                 _ = held.Token.UnsafeRegister(static own => ((StepCalls)own!).Wake(), calls);
                 firstCall?.SetResult();
             }

@@ -109,10 +109,17 @@ internal sealed class HeldJob : IAsyncDisposable
                 return;
             }
 
+            bool stops = job.Record.EndsAs != stored.Record.EndsAs;
             (stored, changedAt) = (job, revision);
+
+            // With steps, their loop cancels sooner if it can. But a handler that computes after a step has the loop's thread.
+            if (stops)
+            {
+                Cancel(Changed is null ? TimeSpan.Zero : Worker.Options.DrainTimeout);
+            }
         }
 
-        (Changed ?? (IsStopped ? () => Cancel(TimeSpan.Zero) : null))?.Invoke();
+        Changed?.Invoke();
     }
 
     /// <summary>Cancels the handler's token. Its callbacks run on another thread.</summary>
