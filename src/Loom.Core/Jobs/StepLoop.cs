@@ -25,6 +25,9 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
     public async Task RunAsync()
     {
         run.Follow(handler);
+
+        // Also after a mistake in the handler's first line: how the job is put aside depends on its journal.
+        _ = await TryAdvanceAsync().ConfigureAwait(false);
         bool isCutShort;
         while (true)
         {

@@ -71,4 +71,26 @@ public sealed class LateChangeTests
         Assert.That(queue.Notes, Is.EqualTo("next 1000"));
         Assert.That(queue.Keys, Is.Empty);
     }
+
+    [Test]
+    public async Task A_cancel_undoes_a_job_whose_new_version_has_a_mistake_in_its_first_line()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "charge");
+            await job.SleepAsync("pause", FromDays(1));
+        };
+        await queue.BeginAsync();
+        queue["main"] = (job, _) => Task.WhenAll(queue.Step(job, "charge"), queue.Step(job, "charge"));
+        Assert.That((await queue.RunAsync(FromDays(1))).Error, Does.Contain("twice"));
+        queue["main"] = (job, _) => queue.Step(job, "charge");
+
+        Assert.That(await queue.Jobs.CancelAsync(Id));
+
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "charge, undo charge"))
+        );
+    }
 }
