@@ -107,6 +107,11 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
                 // No request can hold the result. Given back, the job would run for ever.
                 await EndAsync(Failed(refusal)).ConfigureAwait(false);
             }
+            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
+            {
+                // This worker's user may not write to the queue of the job's parent. Another one's may.
+                await EndAsync(Left(refusal)).ConfigureAwait(false);
+            }
         }
         catch (FenceLostException)
         {
@@ -158,9 +163,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
         if (JobValues.IsForOtherVersion(exception))
         {
-            Log.JobLeft(held.Id, held.Keys.Queue, exception!.Message);
-            held.Worker.View.NoteUnreadable(held.Id, held.Record);
-            return RunEnd.Unreadable($"The worker {held.Record.Worker} has left the job: {exception.Message}");
+            return Left(exception!);
         }
 
         if (held.IsLost || held.IsStopped)
@@ -177,6 +180,13 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         }
 
         return Failed(exception);
+    }
+
+    private RunEnd Left(Exception exception)
+    {
+        Log.JobLeft(held.Id, held.Keys.Queue, exception.Message);
+        held.Worker.View.NoteUnreadable(held.Id, held.Record);
+        return RunEnd.Unreadable($"The worker {held.Record.Worker} has left the job: {exception.Message}");
     }
 
     private RunEnd Failed(Exception? exception)

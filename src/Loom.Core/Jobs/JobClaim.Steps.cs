@@ -158,13 +158,13 @@ public sealed partial class JobClaim
         JobKeys.CheckName(queue ??= Held.Keys.Queue, nameof(queue));
         string id = Id + JobKeys.ChildSeparator + name;
         JobKeys.CheckId(id, nameof(name));
-        if (
-            options?.Key is not null
-            || (options?.OrderKey is { } order && (order, queue) == (Held.Record.OrderKey, Held.Keys.Queue))
-        )
+        string? orders = Held.Record.OrderKey is { } own
+            ? $"{Held.Record.ParentOrders}\n{Held.Keys.Queue}/{own}"
+            : Held.Record.ParentOrders;
+        if (options?.Key is not null || orders?.Split('\n').Contains($"{queue}/{options?.OrderKey}") == true)
         {
             throw new ArgumentException(
-                "A child takes no Key, and not the OrderKey of its parent, behind which it would wait for ever. Nothing was written.",
+                "A child takes no Key, and not the OrderKey of a job above it, behind which it would wait for ever. Nothing was written.",
                 nameof(options)
             );
         }
@@ -172,6 +172,7 @@ public sealed partial class JobClaim
         JobRecord record = JobKindAttribute.Add<TJob>(options).ToRecord(Held.Store.Time.GetUtcNow(), Held.Record) with
         {
             ParentQueue = Held.Keys.Queue,
+            ParentOrders = orders,
             ParentData = Held.Keys.DataOf(Held.Record).Text(""),
         };
         return Add<TResult>(

@@ -38,7 +38,7 @@ internal static class JobLog
     public static void JobLeft(this ILogger log, string job, string queue, string message) =>
         log.LogWarning(
             JobEvents.JobLeft,
-            "This worker leaves the job {Job} in {Queue} to another version of the application: {Message}",
+            "This worker leaves the job {Job} in {Queue} to other workers: {Message}",
             job,
             queue,
             message

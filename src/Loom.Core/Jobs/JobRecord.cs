@@ -124,6 +124,9 @@ internal sealed partial record JobRecord
     /// <summary>The prefix of the parent's data. Null: the job is no child.</summary>
     public string? ParentData { get; set; }
 
+    /// <summary>The orders in which the jobs above this child are first, each as a line <c>QUEUE/KEY</c>.</summary>
+    public string? ParentOrders { get; set; }
+
     /// <summary>The record of the job that takes this one's place when it has ended.</summary>
     public ReadOnlyMemory<byte> Next { get; set; }
 
@@ -207,6 +210,7 @@ internal sealed partial record JobRecord
         job.HasJournal = fields.Of(job.HasJournal);
         job.ParentQueue = fields.Of(job.ParentQueue);
         job.ParentData = fields.Of(job.ParentData);
+        job.ParentOrders = fields.Of(job.ParentOrders);
         job.Next = fields.Of(job.Next);
         job.Revival = fields.Of(job.Revival);
     }

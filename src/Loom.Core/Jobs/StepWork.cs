@@ -11,6 +11,7 @@ internal sealed class StepWork(HandlerRun run)
 
     private readonly HeldJob held = run.Held;
     private readonly Journal journal = run.Journal;
+    private Task lastOrdered = Task.CompletedTask;
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
 
@@ -50,6 +51,8 @@ internal sealed class StepWork(HandlerRun run)
             JobStepKind.Step when isNew || entry!.Round < held.Record.Round => () =>
                 Task.Run(() => StepAsync(call, fresh)),
             JobStepKind.Step when isDue => () => Task.Run(() => StepAsync(call, entry)),
+            JobStepKind.Child when isNew && call.Child.Job.Record.OrderKey is not null => () =>
+                lastOrdered = InOrderAsync(),
             JobStepKind.Child when isNew => () => CallAsync(call, fresh, entry),
             JobStepKind.Step or JobStepKind.Child => null,
             _ when isNew => () => journal.WriteAsync(fresh with { DueAt = now + call.Delay }),
@@ -68,6 +71,13 @@ internal sealed class StepWork(HandlerRun run)
         }
 
         return next is not null;
+
+        // Entries that are under way together may pass each other. After a failed one, none may follow.
+        async Task InOrderAsync()
+        {
+            await lastOrdered.ConfigureAwait(false);
+            await CallAsync(call, fresh, entry).ConfigureAwait(false);
+        }
     }
 
     /// <summary>One attempt of an undo.</summary>

@@ -193,12 +193,58 @@ public sealed class ChildTests
     }
 
     [Test]
-    public async Task A_child_with_the_order_key_of_its_parent_is_refused()
+    public async Task A_child_with_the_order_key_of_a_job_above_it_is_refused([Values("last", "middle")] string kind)
     {
-        await using StepQueue queue = new((job, _) => job.CallAsync("vm", 1, Of("main") with { OrderKey = "c7" }));
+        await using StepQueue queue = new();
+        queue["middle"] = (job, _) => job.CallAsync("vm", 1, Of("last") with { OrderKey = "c7" });
+        queue["main"] = (job, _) => job.CallAsync("vm", 1, Of(kind) with { OrderKey = kind == "last" ? "c7" : null });
 
         JobInfo dead = await queue.BeginAsync(new() { OrderKey = "c7", MaxAttempts = 1 });
 
         Assert.That(dead.Error, Does.Contain("behind which it would wait for ever"));
+    }
+
+    [Test]
+    public async Task Children_with_one_order_key_run_in_the_order_of_their_calls()
+    {
+        await using StepQueue queue = new();
+        int[] numbers = [.. Enumerable.Range(0, 60)];
+        queue["child"] = (job, _) => queue.Note($"{job.GetPayload<int>()}");
+        queue["main"] = (job, _) =>
+            Task.WhenAll(numbers.Select(one => job.CallAsync($"{one}", one, Of("child") with { OrderKey = "k" })));
+
+        await queue.BeginAsync();
+
+        Assert.That(queue.Notes, Is.EqualTo(string.Join(", ", numbers)));
+    }
+
+    [Test]
+    public async Task A_worker_that_may_not_write_to_the_parents_queue_leaves_the_child_after_one_run()
+    {
+        await using StepQueue queue = new((job, _) => job.CallAsync("vm", 1, Of("child"), queue: "other"));
+        queue["child"] = (job, _) => queue.Note("by a worker with all rights");
+        await queue.BeginAsync();
+        ILoomAuth auth = queue.Test.Store.Auth;
+        await auth.AddUserAsync("root", null);
+        await auth.GrantRoleAsync("root", "root");
+        await auth.AddUserAsync("ann", null);
+        await auth.AddRoleAsync("other");
+        await auth.GrantPermissionAsync("other", new(PermissionKind.ReadWrite, KeyRange.Prefix("loom/jobs/other/")));
+        await auth.GrantRoleAsync("ann", "other");
+        await auth.EnableAsync();
+        ILoomStore narrow = queue.Test.Store.As(LoomIdentity.OfUser("ann"));
+        using CancellationTokenSource stop = new();
+
+        Task running = narrow.Jobs("other").RunAsync((_, _) => queue.Note("narrow"), stop.Token);
+        await queue.RunAsync();
+        Assert.That((await queue.Test.Store.Jobs("other").GetAsync(Id + "/:vm"))!.Info.Error, Does.Contain("LOOM1066"));
+        queue.Start(queue: "other");
+
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Done, "narrow, by a worker with all rights"))
+        );
+        await stop.CancelAsync();
+        await running;
     }
 }
