@@ -1,12 +1,13 @@
 using System.Text.Json.Nodes;
 using Loom.Store;
+using Loom.Store.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
 // What root may do to jobs and queues.
 internal sealed partial class DashboardActions
 {
-    /// <summary>An <c>action</c> on a <c>queue</c>, or on its job or schedule <c>id</c>.</summary>
+    /// <summary>An <c>action</c> on a <c>queue</c>, on its schedule <c>id</c>, or on its jobs: one <c>id</c> in each line.</summary>
     public async Task<JsonObject> SteerAsync(DashboardCall call, ConnectionInfo connection)
     {
         await call.Store.Auth.RequireRootAsync(call.Token);
@@ -36,33 +37,105 @@ internal sealed partial class DashboardActions
                 () => queue.PauseAsync(call.Token).AsTask()
             ),
             "resume" => ("Workers begin the jobs of this queue again.", () => queue.ResumeAsync(call.Token).AsTask()),
-            "retry" => (EffectOfRetry((await DashboardJob.RequireAsync(call)).Info), () =>
-                RequireChangeAsync(queue.RetryAsync(call.Text("id"), call.Token))
+            "retry" => await PlanEachAsync(call, queue, job => EffectOfRetryAsync(call, job), queue.RetryAsync),
+            "cancel" => await PlanEachAsync(call, queue, job => new(EffectOfCancel(job)), queue.CancelAsync),
+            "retry-all" => await PlanAllAsync(
+                call,
+                [JobState.Dead, JobState.Cancelled],
+                "are retried. A job goes on from its last step. One that was undone begins anew. If an undo has failed, only the undo is repeated.",
+                queue.RetryAllAsync
             ),
-            "cancel" => (EffectOfCancel((await DashboardJob.RequireAsync(call)).Info), () =>
-                RequireChangeAsync(queue.CancelAsync(call.Text("id"), call.Token))
+            "cancel-all" => await PlanAllAsync(
+                call,
+                [JobState.Waiting, JobState.Running],
+                "are cancelled with their open children. Their finished steps are undone.",
+                queue.CancelAllAsync
             ),
-            "retry-dead" => (
-                $"{await AllDeadAsync(call, queue)} get all their attempts again. A step goes only with its dead graph.",
-                () => queue.RetryDeadAsync(call.Token).AsTask()
-            ),
-            "delete-dead" => (
-                $"{await AllDeadAsync(call, queue)} are deleted with their payloads. This cannot be undone. A step goes only with its dead graph.",
-                () => queue.PurgeAsync(JobState.Dead, call.Token).AsTask()
+            "delete-all" => await PlanAllAsync(
+                call,
+                [JobState.Dead, JobState.Cancelled],
+                "are deleted for good, with their payloads and steps. No step is undone, and no failed undo is repeated.",
+                queue.PurgeAsync
             ),
             "trigger" => await PlanTriggerAsync(call, queue),
+            "pause-schedule" => PlanPause(call, queue, isPaused: true),
+            "resume-schedule" => PlanPause(call, queue, isPaused: false),
             _ => throw DashboardRefusal.Wrong(
-                "The action must be retry, cancel, pause, resume, retry-dead, delete-dead or trigger."
+                "The action must be retry, cancel, retry-all, cancel-all, delete-all, pause, resume, trigger, pause-schedule or resume-schedule."
             ),
         };
 
-    private static async Task<string> AllDeadAsync(DashboardCall call, LoomJobs queue) =>
-        $"All dead jobs of this queue, of every kind (now {(await queue.GetStatusAsync(call.Token)).Dead}),";
+    /// <summary>If the action does not fit one of the jobs, it is refused for all.</summary>
+    private static async Task<(string, Func<Task>)> PlanEachAsync(
+        DashboardCall call,
+        LoomJobs queue,
+        Func<StoredJob, ValueTask<string>> effectOf,
+        Func<string, CancellationToken, ValueTask<bool>> change
+    )
+    {
+        // A line break is in no id, so what follows the last row is refused.
+        string[] ids = [.. call.Text("id").Split('\n', DashboardJobList.Rows).Distinct()];
+        List<string> effects = [];
+        foreach (string id in ids)
+        {
+            effects.Add(await effectOf(await DashboardJob.RequireAsync(queue, id, call.Token)));
+        }
+
+        IEnumerable<string> groups = effects
+            .CountBy(one => one)
+            .Select(one => $"{one.Value} of {ids.Length}: {one.Key}");
+        return (effects is [string only] ? only : string.Join('\n', groups), ApplyAsync);
+
+        async Task ApplyAsync()
+        {
+            bool[] changed = await Task.WhenAll(ids.Select(id => change(id, call.Token).AsTask()));
+            if (changed.Count(one => !one) is > 0 and int left)
+            {
+                throw left == ids.Length
+                    ? Conflict("The job has changed meanwhile.")
+                    : new DashboardRefusal(
+                        StatusCodes.Status409Conflict,
+                        $"{left} of the {ids.Length} jobs have changed meanwhile, and were left out. The action was applied to the others."
+                    );
+            }
+        }
+    }
+
+    private static async Task<(string, Func<Task>)> PlanAllAsync(
+        DashboardCall call,
+        JobState[] states,
+        string effect,
+        Func<JobFilter, CancellationToken, ValueTask<long>> change
+    )
+    {
+        JobFilter filter = DashboardJobList.FilterOf(call);
+        return states.Contains(filter.State!.Value)
+            ? (
+                $"All {call.Text("state")} jobs of this queue that match the filter (now {await DashboardJobList.CountAsync(call)}) {effect}",
+                () => change(filter, call.Token).AsTask()
+            )
+            : throw DashboardRefusal.Wrong($"This action is not for {call.Text("state")} jobs.");
+    }
+
+    private static (string, Func<Task>) PlanPause(DashboardCall call, LoomJobs queue, bool isPaused) =>
+        !JobKeys.IsName(call.Text("id")) || call.Store.Get(queue.Keys.Schedule[call.Text("id")]) is null
+            ? throw NoSchedule()
+            : (
+                isPaused
+                    ? "The schedule enqueues no job. The jobs that it has enqueued stay."
+                    : "The schedule goes on with its next time. The times that have passed are left out.",
+                async () =>
+                    _ = await queue.SetSchedulePausedAsync(call.Text("id"), isPaused, call.Token)
+                        ? true
+                        : throw NoSchedule()
+            );
+
+    private static DashboardRefusal NoSchedule() =>
+        new(StatusCodes.Status404NotFound, "The queue has no such schedule.");
 
     private static async Task<(string, Func<Task>)> PlanTriggerAsync(DashboardCall call, LoomJobs queue)
     {
-        Transaction trigger = await queue.PrepareTriggerAsync(call.Text("id"), call.Token)
-            ?? throw new DashboardRefusal(StatusCodes.Status404NotFound, "The queue has no such schedule.");
+        Transaction trigger = await queue.PrepareTriggerAsync(call.Text("id"), call.Token) ?? throw NoSchedule();
         await RequireAsync(trigger with { Success = [] });
         return ("The schedule enqueues one job now. Its next time stays.", () => RequireAsync(trigger));
 
@@ -75,36 +148,41 @@ internal sealed partial class DashboardActions
         }
     }
 
-    private static async Task RequireChangeAsync(ValueTask<bool> change)
-    {
-        if (!await change)
-        {
-            throw Conflict(
-                "The job has changed meanwhile, or it is a step that waits for other steps or for its graph."
-            );
-        }
-    }
-
-    private static string EffectOfRetry(JobInfo job) =>
-        job switch
+    private static async ValueTask<string> EffectOfRetryAsync(DashboardCall call, StoredJob job) =>
+        job.Record switch
         {
             { State: JobState.Running or JobState.Done } => throw Conflict(
-                "Only a waiting, dead or cancelled job can be retried."
+                $"The job {job.Id} is {DashboardJobs.Text(job.State)}. Only a waiting, dead or cancelled job can be retried."
             ),
-            { State: JobState.Waiting } => "The job is due at once.",
-            { IsGraph: true } or { Graph: not null } => "The graph goes on with all its steps that are not done.",
-            _ => "The job gets all its attempts again, and goes on from its last progress.",
+            { Kind: null } => throw Conflict($"The record of the job {job.Id} cannot be read."),
+            { IsOpen: true } =>
+                "The job is due at once, and so is the next attempt of a step or an undo. A sleep, or a wait for a signal or a child, goes on.",
+            { ParentQueue: { } queue } when JobKeys.ParentOf(job.Id) is { } parent =>
+                "This job is a child, so its parent is retried. For the parent: "
+                    + await EffectOfRetryAsync(
+                        call,
+                        await DashboardJob.RequireAsync(
+                            DashboardJobs.Queue(queue, QueueSurvey.Local(call.Store), call.Store.Time),
+                            parent,
+                            call.Token
+                        )
+                    ),
+            { EndsAs: { } end } =>
+                $"Only the undo is repeated. No step runs again, and the job then ends as {DashboardJobs.Text(end)}.",
+            { IsUndone: true } => "The job was undone, so it begins anew. All its steps run again.",
+            _ => "The job gets all its attempts again, and goes on from its last step or progress.",
         };
 
-    private static string EffectOfCancel(JobInfo job) =>
-        job switch
+    private static string EffectOfCancel(StoredJob job) =>
+        job.Record switch
         {
-            { State: not (JobState.Waiting or JobState.Running) } => throw Conflict(
-                "Only a waiting or running job can be cancelled."
+            { AwaitsUndo: true, EndsAs: null, ParentData: null } => "The finished steps of the job are undone.",
+            { IsOpen: false } => throw Conflict(
+                $"The job {job.Id} is {DashboardJobs.Text(job.State)}. Only a waiting or running job can be cancelled."
             ),
-            { IsGraph: true } => "The graph is cancelled, with all its steps that have not ended.",
-            { Graph: not null } => "The step is cancelled, and its graph fails.",
-            _ => "The job is cancelled. If it runs, the store refuses further writes of its worker.",
+            { EndsAs: not null } => throw Conflict($"The job {job.Id} is being stopped and undone already."),
+            _ => "The job is cancelled with its open children, and is never completed. Its finished steps are undone."
+                + (job.Record.ParentData is null ? "" : " Its parent fails too, unless it allows this child to fail."),
         };
 
     private static DashboardRefusal Conflict(string why) =>

@@ -8,41 +8,51 @@ namespace Loom.AspNetCore.Dashboard;
 internal static class DashboardJob
 {
     private const int MostValueBytes = 64 * 1024;
-    private const int MostSteps = 100;
-    private const int LongestError = 2000;
+    private const int MostSteps = 200;
+    private const int LongestError = 4100;
+
+    // A child that has ended has two entries.
+    private const int MostEntries = 25_000;
 
     public static async Task<JsonObject> ReadAsync(DashboardCall call)
     {
-        JobDetails job = await RequireAsync(call);
+        LoomJobs queue = DashboardJobs.Queue(call, QueueSurvey.Local(call.Store));
+        StoredJob stored = await RequireAsync(queue, call.Text("id"), call.Token);
+        JobDetails job = await queue.GetAsync(stored.Id, call.Token) ?? throw Unknown();
         JsonObject response = DashboardJobs.Row(job.Info);
         response["error"] = DashboardJobs.Cut(job.Info.Error, LongestError);
         response["failures"] = DashboardCall.List(job.Info.Failures.Select(Failure));
-        response["concurrencyKey"] = DashboardJobs.Cut(job.Info.ConcurrencyKey);
         response["priority"] = job.Info.Priority;
-        response["graph"] = job.Info.Graph;
+        response["deadline"] = job.Info.Deadline?.ToUnixTimeMilliseconds();
+        response["parent"] = job.Info.Parent;
+        response["parentQueue"] = DashboardJobs.Cut(job.Info.ParentQueue);
+        response["awaitsUndo"] = stored.Record.AwaitsUndo;
         response["payload"] = Value(job.Payload);
         response["progress"] = Value(job.Progress);
         response["result"] = Value(job.Result);
-        response["steps"] = job.Info.IsGraph ? await StepsAsync(call, job.Info.Id) : null;
+        response["steps"] = await StepsAsync(call, stored.Id);
         return response;
     }
 
-    /// <summary>The job <c>id</c> of <c>queue</c>.</summary>
-    public static async Task<JobDetails> RequireAsync(DashboardCall call)
+    public static async Task<StoredJob> RequireAsync(LoomJobs queue, string id, CancellationToken token)
     {
         try
         {
-            return await DashboardJobs.Queue(call, QueueSurvey.Local(call.Store)).GetAsync(call.Text("id"), call.Token)
-                ?? throw new DashboardRefusal(
-                    StatusCodes.Status404NotFound,
-                    "The queue has no such job. A job that is done is forgotten after an hour by default."
-                );
+            JobKeys.CheckId(id, nameof(id));
         }
         catch (ArgumentException)
         {
             throw DashboardRefusal.Wrong("The id of a job has 1 to 512 characters, and no control character.");
         }
+
+        return (await queue.Reads.JobAsync(id, [], token)).Job ?? throw Unknown();
     }
+
+    private static DashboardRefusal Unknown() =>
+        new(
+            StatusCodes.Status404NotFound,
+            "The queue has no such job. A job that is done is forgotten after an hour by default."
+        );
 
     private static JsonObject Failure(JobFailure failure) =>
         new()
@@ -62,56 +72,54 @@ internal static class DashboardJob
                 ["size"] = bytes.Length,
             };
 
-    /// <summary>Of a large graph, the steps that need attention. Without <c>total</c>: it is too large to be read.</summary>
+    /// <summary>Of a long timeline, the steps that need attention. Without <c>total</c>: it cannot be read.</summary>
     private static async Task<JsonObject> StepsAsync(DashboardCall call, string id)
     {
-        IReadOnlyList<JobInfo> all;
         try
         {
-            all = await DashboardJobs.Queue(call, DashboardJobs.Bounded(call)).ListStepsAsync(id, call.Token);
+            IReadOnlyList<JobStep> all = await DashboardJobs
+                .Queue(call, DashboardJobs.Bounded(call, MostEntries))
+                .ListStepsAsync(id, call.Token);
+            IEnumerable<JobStep> shown = all.Index()
+                .OrderBy(step => Urgency(step.Item))
+                .Take(MostSteps)
+                .OrderBy(step => step.Index)
+                .Select(step => step.Item);
+            return new JsonObject { ["total"] = all.Count, ["rows"] = DashboardCall.List(shown.Select(Step)) };
         }
         catch (OperationCanceledException) when (!call.Token.IsCancellationRequested)
         {
-            return new JsonObject { ["rows"] = new JsonArray() };
+            return new JsonObject { ["problem"] = "This timeline is too large for the page. Run: loom jobs show" };
         }
-
-        JobInfo[] shown = all.Count <= MostSteps ? [.. all] : [.. all.OrderBy(Urgency).Take(MostSteps)];
-        return new JsonObject
+        catch (LoomException lost) when (lost.Code == LoomErrorCode.Corruption)
         {
-            ["total"] = all.Count,
-            ["done"] = all.Count(step => step.State == JobState.Done),
-            ["rows"] = DashboardCall.List(shown.Select(step => Step(step, id, all.Count <= MostSteps ? shown : []))),
-        };
+            return new JsonObject { ["problem"] = lost.Message };
+        }
     }
 
-    private static int Urgency(JobInfo step) =>
-        step.State switch
+    private static int Urgency(JobStep step) =>
+        step switch
         {
-            JobState.Dead => 0,
-            JobState.Running => 1,
-            JobState.Waiting => 2,
+            { Undo: JobUndoState.Failed } => 0,
+            { State: JobState.Dead } => 1,
+            { State: JobState.Waiting } or { Undo: JobUndoState.Running } => 2,
             _ => 3,
         };
 
-    /// <summary><c>after</c> has the indexes of the step that added this one, of those it waits for, and of the steps that those added.</summary>
-    private static JsonObject Step(JobInfo step, string graph, JobInfo[] others)
-    {
-        const string Separator = JobKeys.StepSeparator;
-        string parent = step.Id[..step.Id.LastIndexOf(Separator, StringComparison.Ordinal)];
-        string siblings = parent + Separator;
-        HashSet<string> names = [.. step.After];
-        bool IsBefore(string other) =>
-            other == parent
-            || (
-                other.StartsWith(siblings, StringComparison.Ordinal)
-                && names.Contains(other[siblings.Length..].Split(Separator)[0])
-            );
-
-        JsonObject row = DashboardJobs.Row(step);
-        row["name"] = step.Id[(graph.Length + Separator.Length)..].Replace(Separator, " / ", StringComparison.Ordinal);
-        row["after"] = DashboardCall.List(
-            others.Index().Where(other => IsBefore(other.Item.Id)).Select(other => (JsonNode)other.Index)
-        );
-        return row;
-    }
+    private static JsonObject Step(JobStep step) =>
+        new()
+        {
+            ["name"] = DashboardJobs.Cut(step.Name, DashboardJobs.LongestId),
+            ["kind"] = DashboardJobs.Text(step.Kind),
+            ["state"] = DashboardJobs.Text(step.State),
+            ["attempts"] = step.Attempts,
+            ["started"] = step.StartedAt.ToUnixTimeMilliseconds(),
+            ["ended"] = step.EndedAt?.ToUnixTimeMilliseconds(),
+            ["due"] = step.DueAt?.ToUnixTimeMilliseconds(),
+            ["worker"] = DashboardJobs.Cut(step.Worker),
+            ["error"] = DashboardJobs.FirstLine(step.Error),
+            ["queue"] = DashboardJobs.Cut(step.Queue),
+            ["undo"] = DashboardJobs.Text(step.Undo),
+            ["undone"] = step.UndoneAt?.ToUnixTimeMilliseconds(),
+        };
 }

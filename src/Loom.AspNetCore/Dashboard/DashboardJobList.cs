@@ -4,125 +4,75 @@ using Loom.Store.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>One page of the jobs of a queue, read from this replica. The last key that was read leads to the next page.</summary>
+/// <summary>The jobs of a queue that match a filter, read from this replica.</summary>
 internal static class DashboardJobList
 {
-    private const int Rows = 100;
-    private const int KeysInRead = 500;
+    public const int Rows = 100;
 
-    // A search that has read so many keys returns what it has found.
-    private const int MostKeys = 20_000;
+    // A search that has read so many jobs returns what it has found.
+    private const int MostRead = 10_000;
 
-    /// <summary>The jobs of <c>queue</c> in <c>state</c>, behind the key <c>after</c>, and of <c>kind</c> if that is given.</summary>
-    public static JsonObject Read(DashboardCall call)
+    // The store sorts all keys of a list for each read. So a longer list comes in the order of its ids.
+    private const int MostSorted = 100_000;
+
+    /// <summary>One page, after <c>skip</c> jobs. <c>total</c> counts the state and the prefix, and no other filter.</summary>
+    public static async Task<JsonObject> ReadAsync(DashboardCall call)
     {
+        JobFilter filter = FilterOf(call);
         JobKeys keys = DashboardJobs.Queue(call, QueueSurvey.Local(call.Store)).Keys;
-        (JobKeys.Family[] families, Func<StoredJob, bool> isWanted) = Search(call, keys);
-        string kind = call.Text("kind");
-        List<JsonNode> rows = [];
-        (string? last, string? next, int read) = (null, null, 0);
-        foreach ((JobKeys.Family family, KeyValue pair) in Pairs(call, families))
+        long total = keys.FoldersOf(filter.State)
+            .Sum(folder => call.Store.Range(new(KeyRange.Prefix(folder[filter.IdPrefix!])) { CountOnly = true }).Count);
+        int skip = (int)Math.Clamp(call.Number("skip"), 0, MostRead);
+        (List<JobInfo> jobs, bool isCut) = await SearchAsync(call, total <= MostSorted, skip + Rows + 1);
+        return new JsonObject
         {
-            StoredJob? job = JobOf(call.Store, keys, family, pair);
-            bool isFound = job is not null && isWanted(job) && (kind.Length == 0 || job.Record.Kind == kind);
-            if (read++ == MostKeys || (isFound && rows.Count == Rows))
-            {
-                next = last;
-                break;
-            }
-
-            last = DashboardCall.Base64(pair.Key);
-            if (isFound)
-            {
-                JsonObject row = DashboardJobs.Row(job!.ToInfo(keys.Queue));
-                row["waitsFor"] = WaitsFor(job, call.Store.Time.GetUtcNow());
-                rows.Add(row);
-            }
-        }
-
-        return new JsonObject { ["rows"] = DashboardCall.List(rows), ["next"] = next };
-    }
-
-    /// <summary>
-    /// Claims and marks come first, so one dead job is found among a million that are done. The second family adds what
-    /// has no mark, such as graphs that run.
-    /// </summary>
-    private static (JobKeys.Family[], Func<StoredJob, bool>) Search(DashboardCall call, JobKeys keys)
-    {
-        DateTimeOffset now = call.Store.Time.GetUtcNow();
-        return call.Text("state") switch
-        {
-            "running" => ([keys.Claim, keys.Parked], job => job.State == JobState.Running),
-            "waiting" => ([keys.Open, keys.Parked], job => job.State == JobState.Waiting),
-            "scheduled" => ([keys.Open, keys.Parked], job => WaitsFor(job, now) == "time"),
-            "retrying" => ([keys.Open, keys.Parked], job => WaitsFor(job, now) == "retry"),
-            "dead" => ([keys.Dead, keys.Ended], job => job.State == JobState.Dead),
-            "cancelled" => ([keys.Cancelled, keys.Ended], job => job.State == JobState.Cancelled),
-            "done" => ([keys.Ended], job => job.State == JobState.Done),
-            _ => throw DashboardRefusal.Wrong(
-                "The state must be running, waiting, scheduled, retrying, dead, cancelled or done."
-            ),
+            ["rows"] = DashboardCall.List(jobs.Skip(skip).Take(Rows).Select(DashboardJobs.Row)),
+            ["total"] = total,
+            ["isNewestFirst"] = total <= MostSorted,
+            ["next"] = jobs.Count > skip + Rows && skip + Rows <= MostRead ? skip + Rows : null,
+            ["isCut"] = isCut || (jobs.Count > skip + Rows && skip + Rows > MostRead),
         };
     }
 
-    /// <summary>Null: the job does not wait.</summary>
-    private static string? WaitsFor(StoredJob job, DateTimeOffset now) =>
-        job.State != JobState.Waiting ? null
-        : job.Record.Attempts > 0 ? "retry"
-        : job.Record.DueAt > now ? "time"
-        : job is { IsParked: true, Record.IsStep: true } ? "steps"
-        : "worker";
-
-    /// <summary>Null: the job is gone, or this search finds it by its mark.</summary>
-    private static StoredJob? JobOf(ILoomReplica store, JobKeys keys, JobKeys.Family family, KeyValue pair)
+    /// <summary>How many jobs match, for a sentence.</summary>
+    public static async Task<string> CountAsync(DashboardCall call)
     {
-        if (family.IdOf(pair.Key) is not { } id)
-        {
-            return null;
-        }
-
-        if (family == keys.Ended)
-        {
-            StoredJob job = StoredJob.Ended(id, pair);
-            JobKeys.Family marks = job.State == JobState.Dead ? keys.Dead : keys.Cancelled;
-            return job.State != JobState.Done && store.Get(marks[id]) is not null ? null : job;
-        }
-
-        if (family == keys.Claim)
-        {
-            return store.Get(keys.Open[id]) is { } open ? StoredJob.Open(id, open, isClaimed: true) : null;
-        }
-
-        return family == keys.Open ? StoredJob.Open(id, pair, store.Get(keys.Claim[id]) is not null)
-            : family == keys.Parked ? StoredJob.Parked(id, pair)
-            : store.Get(keys.Ended[id]) is { } ended ? StoredJob.Ended(id, ended)
-            : null;
+        (List<JobInfo> jobs, bool isCut) = await SearchAsync(call, newestFirst: false, int.MaxValue);
+        return $"{(isCut ? "at least " : "")}{jobs.Count}";
     }
 
-    private static IEnumerable<(JobKeys.Family, KeyValue)> Pairs(DashboardCall call, JobKeys.Family[] families)
+    public static JobFilter FilterOf(DashboardCall call)
     {
-        byte[] after = call.Bytes("after");
-        int first = after.Length == 0 ? 0 : Array.FindIndex(families, family => family.Has(after));
-        if (first < 0)
+        string? Given(string name) => call.Text(name) is { Length: > 0 } text ? text : null;
+        return new JobFilter
         {
-            throw DashboardRefusal.Wrong("This page belongs to another list. Begin with the first page.");
-        }
+            State = Enum.GetValues<JobState>()
+                .Cast<JobState?>()
+                .FirstOrDefault(one => DashboardJobs.Text(one) == Given("state"))
+                ?? throw DashboardRefusal.Wrong("The state must be running, waiting, dead, cancelled or done."),
+            IdPrefix = call.Text("prefix"),
+            Kind = Given("kind"),
+            Key = Given("key"),
+            Error = Given("error"),
+        };
+    }
 
-        foreach (JobKeys.Family family in families[first..])
+    private static async Task<(List<JobInfo>, bool IsCut)> SearchAsync(DashboardCall call, bool newestFirst, int most)
+    {
+        LoomJobs queue = DashboardJobs.Queue(call, DashboardJobs.Bounded(call, MostRead));
+        List<JobInfo> jobs = [];
+        try
         {
-            KeyRange rest = family.Has(after) ? family.All with { Start = JobReads.After(after) } : family.All;
-            for (bool more = true; more; )
+            await foreach (StoredJob job in queue.Reads.JobsAsync(FilterOf(call), newestFirst, call.Token).Take(most))
             {
-                call.Token.ThrowIfCancellationRequested();
-                RangeResult page = call.Store.Range(new(rest) { Limit = KeysInRead });
-                foreach (KeyValue pair in page.Pairs)
-                {
-                    yield return (family, pair);
-                }
-
-                more = page.More;
-                rest = more ? rest with { Start = JobReads.After(page.Pairs[^1].Key) } : rest;
+                jobs.Add(job.Record.ToInfo(queue.Name, job.Id));
             }
+
+            return (jobs, false);
+        }
+        catch (OperationCanceledException) when (!call.Token.IsCancellationRequested)
+        {
+            return (jobs, true);
         }
     }
 }

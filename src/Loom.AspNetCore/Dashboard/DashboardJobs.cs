@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json.Nodes;
 using Loom.Store;
 using Loom.Store.Jobs;
@@ -9,13 +8,14 @@ namespace Loom.AspNetCore.Dashboard;
 /// <summary>Queues, their schedules and their workers, read from this replica.</summary>
 internal static class DashboardJobs
 {
+    public const int LongestId = 512;
+
     private const int MostSchedules = 100;
+    private const int MostWorkers = 200;
+    private const int LongestKinds = 1000;
     private const int MostClaims = 2000;
     private const int LongestText = 200;
-    private const int LongestId = 512;
-
-    // Reads of 500 jobs each, after which the read of a graph gives up.
-    private const int MostReads = 40;
+    private const int MostBytes = 32 << 20;
 
     /// <summary>All queues, or the one named <c>queue</c>: a user may have the right to read only that.</summary>
     public static async Task<JsonObject> QueuesAsync(DashboardCall call)
@@ -26,6 +26,9 @@ internal static class DashboardJobs
         List<JsonNode> rows = [];
         foreach (LoomJobs queue in names.Select(name => Queue(name, QueueSurvey.Local(call.Store), call.Store.Time)))
         {
+            JobRate? rate = new QueueControl()
+                .With(QueueControl.Rate, call.Store.Get(queue.Keys.Control[QueueControl.Rate]))
+                .MostInPeriod;
             QueueReport status = await QueueSurvey.OfAsync(call.Store, queue, call.Token);
             rows.Add(
                 new JsonObject
@@ -38,6 +41,8 @@ internal static class DashboardJobs
                     ["cancelled"] = status.Cancelled,
                     ["paused"] = status.IsPaused,
                     ["limit"] = status.Limit,
+                    ["rate"] = rate?.Count,
+                    ["period"] = rate?.Period.TotalMilliseconds,
                     ["stalled"] = status.StalledSeconds >= QueueReport.StalledTooLong,
                     ["schedules"] = call.Store.Range(new(queue.Keys.Schedule.All) { CountOnly = true }).Count,
                 }
@@ -62,12 +67,40 @@ internal static class DashboardJobs
                 ["zone"] = Cut(schedule.Options.TimeZone),
                 ["kind"] = Cut(schedule.Options.Kind),
                 ["next"] = schedule.Next.ToUnixTimeMilliseconds(),
+                ["paused"] = schedule.IsPaused,
                 ["last"] = Cut(schedule.LastJob, LongestId),
             });
         return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.More };
     }
 
-    /// <summary>How many jobs each worker runs now. Null: there is no queue.</summary>
+    /// <summary>The workers of <c>queue</c>. Processes may share a name, so their jobs are counted by the worker's id.</summary>
+    public static async Task<JsonObject> WorkersAsync(DashboardCall call)
+    {
+        LoomJobs queue = Queue(call, QueueSurvey.Local(call.Store));
+        List<long> claims = await queue
+            .Reads.PairsAsync(queue.Keys.Running.All, call.Token)
+            .Take(MostClaims + 1)
+            .Select(pair => JobRecord.Read(pair.Value).WorkerId)
+            .ToListAsync(call.Token);
+        RangeResult page = call.Store.Range(new(queue.Keys.Worker.All) { Limit = MostWorkers });
+        IEnumerable<JsonObject> rows =
+            from pair in page.Pairs
+            let worker = JobWorkerInfo.Read(pair)
+            let id = JobKeys.WorkerOf(queue.Keys.Worker.IdOf(pair.Key))
+            orderby worker.Name, worker.Process
+            select new JsonObject
+            {
+                ["name"] = Cut(worker.Name),
+                ["process"] = Cut(worker.Process),
+                ["datacenter"] = Cut(worker.Datacenter),
+                ["version"] = Cut(worker.Version),
+                ["kinds"] = worker.Kinds is { } kinds ? Cut(string.Join(", ", kinds), LongestKinds) : null,
+                ["running"] = claims.Count > MostClaims ? null : claims.Count(claim => claim == id),
+            };
+        return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.More };
+    }
+
+    /// <summary>For the map: how many jobs the workers of each name run now. Null: there is no queue.</summary>
     public static JsonObject? Workers(ILoomReplica store)
     {
         List<string> queues = QueueSurvey.NamesOf(store).Names;
@@ -75,12 +108,10 @@ internal static class DashboardJobs
         int left = MostClaims;
         foreach (string name in queues.TakeWhile(_ => left > 0))
         {
-            RangeQuery claims = new(new JobKeys(name).Claim.All) { Limit = left, MaxBytes = 4 << 20 };
+            RangeQuery claims = new(new JobKeys(name).Running.All) { Limit = left, MaxBytes = 4 << 20 };
             foreach (KeyValue claim in store.Range(claims).Pairs)
             {
-                // The value of a claim is its worker's name, a space and a random number.
-                ReadOnlySpan<byte> mark = claim.Value.Span;
-                string worker = Encoding.UTF8.GetString(mark[..Math.Clamp(mark.LastIndexOf((byte)' '), 0, 100)]);
+                string worker = Cut(JobRecord.Read(claim.Value).Worker, 100) ?? "";
                 workers[worker] = ((int?)workers[worker] ?? 0) + 1;
                 left--;
             }
@@ -89,12 +120,24 @@ internal static class DashboardJobs
         return queues.Count > 0 ? workers : null;
     }
 
-    /// <summary>Local reads, which throw <see cref="OperationCanceledException"/> when there were too many.</summary>
-    public static TransactionRunner Bounded(DashboardCall call)
+    /// <summary>Local reads, which throw <see cref="OperationCanceledException"/> once they have given too much.</summary>
+    public static TransactionRunner Bounded(DashboardCall call, int mostKeys)
     {
-        int reads = 0;
+        (long keys, long bytes) = (0, 0);
         TransactionRunner local = QueueSurvey.Local(call.Store);
-        return (read, token) => reads++ < MostReads ? local(read, token) : throw new OperationCanceledException();
+        return async (read, token) =>
+        {
+            TransactionResult result =
+                keys <= mostKeys && bytes <= MostBytes
+                    ? await local(read, token)
+                    : throw new OperationCanceledException();
+            foreach (KeyValue pair in result.Results.OfType<RangeResult>().SelectMany(range => range.Pairs))
+            {
+                (keys, bytes) = (keys + 1, bytes + pair.Value.Length);
+            }
+
+            return result;
+        };
     }
 
     public static LoomJobs Queue(DashboardCall call, TransactionRunner run) =>
@@ -103,13 +146,21 @@ internal static class DashboardJobs
     /// <summary>Any client may have written a record, so its texts have no bound of their own.</summary>
     public static string? Cut(string? text, int most = LongestText) => text?.Length > most ? text[..most] + "…" : text;
 
+    public static string? FirstLine(string? text) => Cut(text)?.Split('\r', '\n')[0];
+
+    public static string? Text(Enum? value) => value?.ToString().ToLowerInvariant();
+
     public static JsonObject Row(JobInfo job) =>
         new()
         {
             ["id"] = job.Id,
-            ["state"] = job.State.ToString().ToLowerInvariant(),
+            ["state"] = Text(job.State),
             ["kind"] = Cut(job.Kind),
-            ["isGraph"] = job.IsGraph,
+            ["orderKey"] = Cut(job.OrderKey, LongestId),
+            ["concurrencyKey"] = Cut(job.ConcurrencyKey, LongestId),
+            ["waitsFor"] = Cut(job.WaitsFor),
+            ["endsAs"] = Text(job.EndsAs),
+            ["isUndone"] = job.IsUndone,
             ["worker"] = Cut(job.Worker),
             ["attempts"] = job.Attempts,
             ["maxAttempts"] = job.MaxAttempts,
@@ -117,10 +168,10 @@ internal static class DashboardJobs
             ["created"] = job.CreatedAt.ToUnixTimeMilliseconds(),
             ["due"] = job.DueAt?.ToUnixTimeMilliseconds(),
             ["ended"] = job.EndedAt?.ToUnixTimeMilliseconds(),
-            ["error"] = Cut(job.Error)?.Split('\r', '\n')[0],
+            ["error"] = FirstLine(job.Error),
         };
 
-    private static LoomJobs Queue(string name, TransactionRunner run, TimeProvider time)
+    public static LoomJobs Queue(string name, TransactionRunner run, TimeProvider time)
     {
         try
         {

@@ -182,7 +182,8 @@ internal sealed class LoomDashboard
             "leases" => await lists.LeasesAsync(call),
             "locks" => await lists.LocksAsync(call),
             "queues" => await DashboardJobs.QueuesAsync(call),
-            "jobs" => DashboardJobList.Read(call),
+            "jobs" => await DashboardJobList.ReadAsync(call),
+            "workers" => await DashboardJobs.WorkersAsync(call),
             "schedules" => DashboardJobs.Schedules(call),
             "job" => await DashboardJob.ReadAsync(call),
             _ => throw new DashboardRefusal(

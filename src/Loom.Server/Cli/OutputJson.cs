@@ -48,6 +48,8 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(JobOutput))]
 [JsonSerializable(typeof(JobPurgeOutput))]
 [JsonSerializable(typeof(JobStepsOutput))]
+[JsonSerializable(typeof(WorkerListOutput))]
+[JsonSerializable(typeof(WorkerOutput))]
 [JsonSerializable(typeof(QueueListOutput))]
 [JsonSerializable(typeof(QueueOutput))]
 [JsonSerializable(typeof(LeaseListOutput))]

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.IO.Hashing;
 using System.Text;
 using Loom.Store;
+using Loom.Store.Jobs;
 
 namespace Loom.Server.Demo;
 
@@ -123,7 +124,8 @@ internal sealed class DemoApplication : IAsyncDisposable
         {
             string task = $"{id}-{t}";
             create.Add(new PutOperation(Bytes("tasks/" + task), DemoDocuments.Task(task, id, "QUEUED", "", 0)));
-            create.Add(new NestedOperation(jobs.NewJob(Bytes(id), new JobOptions { Key = task }).Enqueue));
+            NewJob job = jobs.Prepare(Bytes(id), new JobOptions { Key = task, Kind = DemoWorker.Kind });
+            create.Add(new NestedOperation(JobWrites.AddIfFree(jobs.Keys, job)));
         }
 
         return TransactAsync(new([Conditions.Missing("clusters/" + id)], create, []));

@@ -36,7 +36,8 @@ internal sealed class DemoJobAudit(ILoomStore store)
         List<long> nodes = await VersionsAsync("nodes/", token);
         List<long> steps = await VersionsAsync("steps/", token);
         long tasks = (await VersionsAsync("tasks/", token)).Count;
-        long missing = Math.Max(0, finished - nodes.Count) + Math.Max(0, finished * DemoWorker.Steps - steps.Count);
+        long missing =
+            Math.Max(0, finished - nodes.Count) + Math.Max(0, finished * DemoWorker.Steps.Count - steps.Count);
         return new JobAuditResult(
             finished,
             Math.Max(tasks, jobs.Length) - finished,

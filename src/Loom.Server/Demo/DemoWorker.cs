@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Loom.Store;
 
@@ -6,13 +5,15 @@ namespace Loom.Server.Demo;
 
 /// <summary>
 /// The worker inside each node of the demo, so that it dies and freezes with its node. It uses the library as any
-/// application that embeds Loom would. A task has three steps; each is written together with the job's progress.
+/// application that embeds Loom would. A task has three steps; each commits a record together with its own end.
 /// </summary>
 internal static class DemoWorker
 {
     public const string Queue = "tasks";
-    public const int Steps = 3;
+    public const string Kind = "install";
     private const int MaxTries = 50;
+
+    public static readonly IReadOnlyList<string> Steps = ["create", "configure", "start"];
 
     /// <summary>Shorter than the default of 8 s, so that the shortest demo shows a takeover.</summary>
     public static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(3);
@@ -29,39 +30,41 @@ internal static class DemoWorker
             LoggerFactory = logs,
         };
         await new LoomJobs(store, Queue)
-            .RunAsync((job, _) => WorkAsync(store, job), options)
+            .RunAsync((job, token) => WorkAsync(store, job, token), options)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>It is careless on purpose, and never looks at its token: only the fence stops it after a takeover.</summary>
-    private static async Task WorkAsync(ILoomReplica store, JobClaim job)
+    private static async Task WorkAsync(ILoomReplica store, JobClaim job, CancellationToken token)
     {
-        string worker = job.Info.Worker!;
-        try
+        (string worker, string cluster) = (job.Info.Worker!, Encoding.UTF8.GetString(job.Payload.Span));
+        byte[] task = Bytes("tasks/" + job.Id);
+        byte[] Status(string status) => DemoDocuments.Task(job.Id, cluster, status, worker, job.Info.Attempts);
+        foreach (string step in Steps)
         {
-            int done = job.Progress.IsEmpty ? 0 : int.Parse(job.Progress.Span, CultureInfo.InvariantCulture);
-            for (int step = done + 1; step <= Steps; step++)
+            await job.StepAsync(step, _ => StepAsync(step));
+        }
+
+        await job.CompleteAsync(
+            t =>
+                t.Put(task, Status("COMPLETE"))
+                    .Put(Bytes("nodes/" + job.Id), DemoDocuments.Node(job.Id, cluster, "ACTIVE", Random.Shared)),
+            token
+        );
+
+        // It is careless on purpose. It ignores its token and a refusal, so only the fence stops it after a takeover.
+        async Task StepAsync(string step)
+        {
+            await Task.Delay(StepTime, CancellationToken.None);
+            try
             {
-                await Task.Delay(StepTime);
-                byte[] key = Bytes($"steps/{job.Id}/{step}");
-                await InsistAsync(() => job.HeartbeatAsync(Bytes($"{step}"), t => t.Put(key, Bytes(worker))));
+                await InsistAsync(() => job.Fenced.PutAsync(task, Status("RUNNING")));
+            }
+            catch (FenceLostException)
+            {
+                await InsistAsync(() => store.PutAsync(Bytes($"refused/{job.Id}/{job.Token.Revision}"), Bytes(worker)));
             }
 
-            string cluster = Encoding.UTF8.GetString(job.Payload.Span);
-            await InsistAsync(() =>
-                job.CompleteAsync(t =>
-                    t.Put(
-                            Bytes("tasks/" + job.Id),
-                            DemoDocuments.Task(job.Id, cluster, "COMPLETE", worker, job.Info.Attempts)
-                        )
-                        .Put(Bytes("nodes/" + job.Id), DemoDocuments.Node(job.Id, cluster, "ACTIVE", Random.Shared))
-                )
-            );
-        }
-        catch (FenceLostException)
-        {
-            await InsistAsync(() => store.PutAsync(Bytes($"refused/{job.Id}/{job.Token.Revision}"), Bytes(worker)));
-            throw;
+            job.CommitWithStep(t => t.Put(Bytes($"steps/{job.Id}/{step}"), Bytes(worker)));
         }
     }
 

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
+using Loom.Platform;
 using Loom.Server.Errors;
 using Loom.Store;
+using Loom.Store.Jobs;
 
 namespace Loom.Server.Cli.Data;
 
@@ -11,12 +13,27 @@ internal static partial class JobCommands
     private static Command Status(CommandLineOptions common)
     {
         Argument<string?> queue = SomeQueue();
-        Command command = new("status", "Count the jobs of each queue by state, and show its pause and its limit")
+        Option<bool> workers = new("--workers") { Description = "list the workers, and not the counts" };
+        Command command = new("status", "Count the jobs of each queue by state, and show its pause and its limits")
         {
             queue,
+            workers,
         };
         return OnQueues(common, command, queue, async (parsed, session, queues) =>
         {
+            if (parsed.GetValue(workers))
+            {
+                List<WorkerOutput> found = [];
+                foreach (LoomJobs each in queues)
+                {
+                    IReadOnlyList<JobWorkerInfo> own = await each.ListWorkersAsync(session.CancellationToken);
+                    found.AddRange(own.Select(worker => WorkerOutput.Of(each.Name, worker)));
+                }
+
+                JobTable.Write(session.Data, found);
+                return ExitCode.Ok;
+            }
+
             List<QueueOutput> all = [];
             foreach (LoomJobs each in queues)
             {
@@ -34,22 +51,81 @@ internal static partial class JobCommands
     }
 
     private static Command Pause(CommandLineOptions common) =>
-        Control(common, new("pause", "Let no worker begin a job of a queue; jobs that run go on"), (_, queue, token) =>
-            queue.PauseAsync(token)
-        );
+        SetPaused(common, new("pause", "Let no worker begin a job of a queue; jobs that run go on"), isPaused: true);
 
     private static Command Resume(CommandLineOptions common) =>
-        Control(common, new("resume", "End the pause of a queue"), (_, queue, token) => queue.ResumeAsync(token));
+        SetPaused(common, new("resume", "End the pause of a queue"), isPaused: false);
+
+    private static Command SetPaused(CommandLineOptions common, Command command, bool isPaused)
+    {
+        Option<string?> schedule = new("--schedule")
+        {
+            Description = "only this schedule, and not the queue; the times of its pause are left out",
+        };
+        command.Add(schedule);
+        return Control(
+            common,
+            command,
+            async (parsed, queue, token) =>
+            {
+                if (parsed.GetValue(schedule) is not { } name)
+                {
+                    await (isPaused ? queue.PauseAsync(token) : queue.ResumeAsync(token));
+                }
+                else if (!JobKeys.IsName(name) || !await queue.SetSchedulePausedAsync(name, isPaused, token))
+                {
+                    throw new CommandException(
+                        ExitCode.NotFound,
+                        $"the queue {queue.Name} has no schedule '{name}'",
+                        "loom jobs schedules shows the names"
+                    );
+                }
+            },
+            parsed => parsed.GetValue(schedule) is null
+        );
+    }
 
     private static Command Limit(CommandLineOptions common)
     {
-        Argument<string> most = new("jobs") { Description = "a number from 1, or none" };
-        return Control(
-            common,
-            new("limit", "Limit how many jobs of a queue run at once, over all servers") { most },
-            (parsed, queue, token) => queue.SetLimitAsync(LimitOf(parsed.GetRequiredValue(most)), token)
-        );
+        Argument<string?> most = new("jobs")
+        {
+            Arity = ArgumentArity.ZeroOrOne,
+            Description = "how many run at once: a number from 1, or none",
+        };
+        Option<string?> rate = new("--rate") { Description = "how many begin in a period, such as 100/1m, or none" };
+        Command command = new(
+            "limit",
+            "Limit how many jobs of a queue run at once, or how often they begin, over all servers"
+        )
+        {
+            most,
+            rate,
+        };
+        return Control(common, command, async (parsed, queue, token) =>
+        {
+            (string? jobs, string? often) = (parsed.GetValue(most), parsed.GetValue(rate));
+
+            // Both are checked before either is written.
+            (int? limit, JobRate? mostOften) = (
+                LimitOf(jobs ?? (often is null ? "" : "none")),
+                RateOf(often ?? "none")
+            );
+            await (jobs is null ? ValueTask.CompletedTask : queue.SetLimitAsync(limit, token));
+            await (often is null ? ValueTask.CompletedTask : queue.SetRateAsync(mostOften, token));
+        });
     }
+
+    private static JobRate? RateOf(string text) =>
+        text == "none" ? null
+        : text.Split('/') is [var jobs, var time]
+        && int.TryParse(jobs, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
+        && count > 0
+        && GoDuration.Parse(time, TimeSpan.FromDays(40).TotalMilliseconds) is { Ticks: > 0 } period
+            ? new JobRate(count, period)
+        : throw CommandException.Usage(
+            $"'{text}' is not a rate, and nothing was changed",
+            "give a number and a duration of at most 40 days, such as 100/1m, or none"
+        );
 
     private static int? LimitOf(string text) =>
         text == "none" ? null
@@ -61,16 +137,12 @@ internal static partial class JobCommands
 
     private static Command Purge(CommandLineOptions common)
     {
-        Option<JobState> state = new("--state") { Required = true, Description = "the state of the jobs to forget" };
-        Command command = new("purge", "Forget all jobs of a queue that are in one state, with their payloads")
-        {
-            state,
-        };
+        Command command = new("purge", "Forget all jobs of a queue that match, with their payloads; nothing is undone");
+        JobFilterOptions options = new(command, needsState: true);
         return OnQueue(common, command, async (parsed, session, queue) =>
         {
-            if (
-                parsed.GetValue(state) is not (JobState.Waiting or JobState.Done or JobState.Dead or JobState.Cancelled)
-            )
+            JobFilter filter = options.Read(parsed);
+            if (filter.State is not (JobState.Waiting or JobState.Done or JobState.Dead or JobState.Cancelled))
             {
                 throw CommandException.Usage(
                     "only waiting, done, dead or cancelled jobs can be purged, and nothing was changed",
@@ -78,7 +150,7 @@ internal static partial class JobCommands
                 );
             }
 
-            long removed = await queue.PurgeAsync(parsed.GetValue(state), session.CancellationToken);
+            long removed = await queue.PurgeAsync(filter, session.CancellationToken);
             session.Data.LineOrJson(removed.ToString(CultureInfo.InvariantCulture), new JobPurgeOutput(removed));
         });
     }
@@ -87,13 +159,14 @@ internal static partial class JobCommands
     private static Command Control(
         CommandLineOptions common,
         Command command,
-        Func<ParseResult, LoomJobs, CancellationToken, ValueTask> change
+        Func<ParseResult, LoomJobs, CancellationToken, ValueTask> change,
+        Func<ParseResult, bool>? isOnQueue = null
     ) => OnQueue(common, command, async (parsed, session, queue) =>
         {
             bool isEmpty = await queue.GetStatusAsync(session.CancellationToken) == new JobQueueStatus();
             await change(parsed, queue, session.CancellationToken);
             session.Data.LineOrJson("OK", new JobChangeOutput(Changed: true));
-            if (isEmpty)
+            if (isEmpty && isOnQueue?.Invoke(parsed) != false)
             {
                 session.Note($"The queue {queue.Name} has no jobs. Check its name with: loom jobs status");
             }

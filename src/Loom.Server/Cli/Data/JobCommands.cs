@@ -1,4 +1,7 @@
 using System.CommandLine;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
 using Loom.Server.Errors;
 using Loom.Store;
 
@@ -17,22 +20,31 @@ internal static partial class JobCommands
             Show(common),
             Change(
                 common,
-                new("retry", "Run a waiting job now, or give a dead or cancelled one its attempts again"),
+                new(
+                    "retry",
+                    "Let dead or cancelled jobs go on, or make waiting ones due; an undone job begins anew, and of a failed undo only the undo is repeated"
+                ),
                 (queue, id, token) => queue.RetryAsync(id, token),
-                "only a waiting, dead or cancelled job can be retried, and no step that waits for other steps or for its graph"
+                "only a waiting, dead or cancelled job can be retried; for a child, its parent must be one",
+                (queue, filter, token) =>
+                    filter.State is null
+                        ? throw CommandException.Usage("a retry of many jobs needs --state", "add --state dead")
+                        : queue.RetryAllAsync(filter, token)
             ),
             Change(
                 common,
-                new("cancel", "Cancel a job; the store refuses further writes of its worker"),
+                new("cancel", "Cancel a job, or all that match, and undo their finished steps"),
                 (queue, id, token) => queue.CancelAsync(id, token),
-                "only a waiting or running job can be cancelled"
+                "only a waiting or running job can be cancelled, and none that is being undone",
+                (queue, filter, token) => queue.CancelAllAsync(filter, token)
             ),
             Change(
                 common,
-                new("remove", "Forget a job that has ended, with its payload"),
+                new("remove", "Forget a job that has ended, with its payload and steps; nothing is undone"),
                 (queue, id, token) => queue.RemoveAsync(id, token),
-                "cancel it first; a step is removed only with its graph"
+                "cancel it first"
             ),
+            Signal(common),
             Pause(common),
             Resume(common),
             Limit(common),
@@ -43,20 +55,14 @@ internal static partial class JobCommands
     private static Command List(CommandLineOptions common)
     {
         Argument<string?> queue = SomeQueue();
-        Option<JobState?> state = new("--state") { Description = "only jobs in this state" };
-        Option<string?> kind = new("--kind") { Description = "only jobs of this kind" };
         Option<int> limit = new("--limit")
         {
             DefaultValueFactory = _ => DefaultLimit,
             Description = "at most so many jobs; 0: all",
         };
-        Command command = new("list", "List jobs: in each queue first those that wait or run")
-        {
-            queue,
-            state,
-            kind,
-            limit,
-        };
+        Command command = new("list", "List jobs: in each queue the one that has changed last comes first") { queue };
+        JobFilterOptions filter = new(command);
+        command.Add(limit);
         return OnQueues(common, command, queue, async (parsed, session, queues) =>
         {
             int most = parsed.GetValue(limit) is > 0 and < int.MaxValue and var given ? given : int.MaxValue - 1;
@@ -64,8 +70,7 @@ internal static partial class JobCommands
             foreach (LoomJobs each in queues)
             {
                 jobs.AddRange(
-                    await each.ListAsync(parsed.GetValue(state), session.CancellationToken)
-                        .Where(job => parsed.GetValue(kind) is not { } asked || job.Kind == asked)
+                    await each.ListAsync(filter.Read(parsed), session.CancellationToken)
                         .Take(most + 1 - jobs.Count)
                         .ToListAsync()
                 );
@@ -92,30 +97,52 @@ internal static partial class JobCommands
     private static Command Show(CommandLineOptions common) =>
         OnJob(
             common,
-            new(
-                "show",
-                "Show a job with its payload, progress, result, failed attempts and steps; exit code 3 when it is unknown"
-            ),
+            new("show", "Show a job with its data, failed attempts and timeline; exit code 3 when it is unknown"),
             writes: false,
-            async (session, queue, id) =>
-            {
-                JobDetails job = await RequireAsync(session, queue, id);
+            async (_, session, queue, id) =>
                 JobTable.Write(
                     session.Data,
-                    job,
-                    job.Info.IsGraph ? await queue.ListStepsAsync(id, session.CancellationToken) : null
-                );
-            }
+                    await RequireAsync(session, queue, id!),
+                    await queue.ListStepsAsync(id!, session.CancellationToken)
+                )
         );
 
+    /// <summary>With <paramref name="changeAll"/>, a filter may take the place of the id.</summary>
     private static Command Change(
         CommandLineOptions common,
         Command command,
         Func<LoomJobs, string, CancellationToken, ValueTask<bool>> change,
-        string fix
-    ) => OnJob(common, command, writes: true, async (session, queue, id) =>
+        string fix,
+        Func<LoomJobs, JobFilter, CancellationToken, ValueTask<long>>? changeAll = null
+    )
+    {
+        JobFilterOptions? options = changeAll is null ? null : new(command);
+        return OnJob(common, command, writes: true, ChangeAsync, needsId: options is null);
+
+        async Task ChangeAsync(ParseResult parsed, CommandSession session, LoomJobs queue, string? id)
         {
-            if (!await change(queue, id, session.CancellationToken))
+            JobFilter filter = options?.Read(parsed) ?? new();
+            if (id is null == (filter == new JobFilter()))
+            {
+                throw CommandException.Usage(
+                    "give either an id or a filter such as --state; nothing was changed",
+                    "loom jobs list takes the same filters, and shows which jobs match"
+                );
+            }
+
+            if (id is null)
+            {
+                long count = await changeAll!(queue, filter, session.CancellationToken);
+                session.Data.LineOrJson(
+                    count.ToString(CultureInfo.InvariantCulture),
+                    new JobChangeOutput(count > 0, count)
+                );
+            }
+            else if (await change(queue, id, session.CancellationToken))
+            {
+                session.Data.LineOrJson("OK", new JobChangeOutput(Changed: true));
+            }
+            else
             {
                 JobDetails job = await RequireAsync(session, queue, id);
                 throw new CommandException(
@@ -124,9 +151,48 @@ internal static partial class JobCommands
                     fix
                 );
             }
+        }
+    }
+
+    private static Command Signal(CommandLineOptions common)
+    {
+        Argument<string> name = new("name") { Description = "the signal's name" };
+        Argument<string> value = new("value") { Description = "its value, as JSON" };
+        Command command = new("signal", "Send a job the value that it awaits; the first value stands") { name, value };
+        return OnJob(common, command, writes: true, async (parsed, session, queue, id) =>
+        {
+            ReadOnlyMemory<byte> json = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(value));
+            try
+            {
+                // A value that no handler can read could not be taken back.
+                JsonDocument.Parse(json).Dispose();
+                await RequireAsync(session, queue, id!);
+                await queue.SignalAsync(id!, parsed.GetRequiredValue(name), json, session.CancellationToken);
+            }
+            catch (JsonException)
+            {
+                throw CommandException.Usage(
+                    "the value is no JSON, and nothing was sent",
+                    "put a text in double quotes"
+                );
+            }
+            catch (ArgumentException exception) when (exception.ParamName == "name")
+            {
+                throw CommandException.Usage("this is not a signal's name", "loom jobs show says what the job awaits");
+            }
+            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.SignalRefused)
+            {
+                throw new CommandException(
+                    ExitCode.CompareFailed,
+                    refusal.Text,
+                    "loom jobs show lists the job's signals",
+                    LoomError.NameOf(refusal.Code)
+                );
+            }
 
             session.Data.LineOrJson("OK", new JobChangeOutput(Changed: true));
         });
+    }
 
     private static Command Schedules(CommandLineOptions common)
     {
@@ -150,19 +216,24 @@ internal static partial class JobCommands
         CommandLineOptions common,
         Command command,
         bool writes,
-        Func<CommandSession, LoomJobs, string, Task> action
+        Func<ParseResult, CommandSession, LoomJobs, string?, Task> action,
+        bool needsId = true
     )
     {
         Argument<string> queue = new("queue") { Description = "the job's queue" };
-        Argument<string> id = new("id") { Description = "the job's id" };
-        command.Add(queue);
-        command.Add(id);
+        Argument<string?> id = new("id")
+        {
+            Arity = needsId ? ArgumentArity.ExactlyOne : ArgumentArity.ZeroOrOne,
+            Description = needsId ? "the job's id" : "the job's id; without it, all jobs that match the options",
+        };
+        command.Arguments.Insert(0, queue);
+        command.Arguments.Insert(1, id);
         return common.SetAction(command, async (parsed, session) =>
         {
             try
             {
                 return await RunAsync(session, parsed.GetRequiredValue(queue), writes, jobs =>
-                    action(session, jobs, parsed.GetRequiredValue(id))
+                    action(parsed, session, jobs, parsed.GetValue(id))
                 );
             }
             catch (ArgumentException exception) when (exception.ParamName == "id")

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Loom.Platform;
 using Loom.Server.Cli.Shell;
 using Loom.Store;
 
@@ -18,9 +19,13 @@ internal sealed record JobOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Worker,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Error,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Kind,
-    bool IsGraph,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Graph,
-    IReadOnlyList<string> After,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? OrderKey,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? ConcurrencyKey,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Parent,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? WaitsFor,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Deadline,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? EndsAs,
+    bool IsUndone,
     IReadOnlyList<JobFailureOutput> Failures
 ) : IJsonOutput
 {
@@ -34,14 +39,18 @@ internal sealed record JobOutput(
             job.Takeovers,
             job.Priority,
             JobTable.Text(job.CreatedAt),
-            job.DueAt is null ? null : JobTable.Text(job.DueAt),
-            job.EndedAt is null ? null : JobTable.Text(job.EndedAt),
+            JobTable.Text(job.DueAt),
+            JobTable.Text(job.EndedAt),
             job.Worker,
             job.Error,
             job.Kind,
-            job.IsGraph,
-            job.Graph,
-            job.After,
+            job.OrderKey,
+            job.ConcurrencyKey,
+            job.Parent,
+            job.WaitsFor,
+            JobTable.Text(job.Deadline),
+            job.EndsAs is { } end ? JobTable.Text(end) : null,
+            job.IsUndone,
             [
                 .. job.Failures.Select(one => new JobFailureOutput(
                     one.Attempt,
@@ -81,9 +90,60 @@ internal sealed record JobBytesOutput(
 
 internal sealed record JobListOutput(bool More, IEnumerable<JobOutput> Jobs) : IJsonOutput;
 
-internal sealed record JobChangeOutput(bool Changed) : IJsonOutput;
+internal sealed record JobChangeOutput(bool Changed, long? Count = null) : IJsonOutput;
 
-internal sealed record JobStepsOutput(IEnumerable<JobOutput> Steps) : IJsonOutput;
+internal sealed record JobStepsOutput(IEnumerable<JobStepOutput> Steps) : IJsonOutput;
+
+internal sealed record JobStepOutput(
+    string Name,
+    string Kind,
+    string State,
+    int Attempts,
+    string StartedAt,
+    double? Seconds,
+    string? DueAt,
+    string Undo,
+    string? UndoneAt,
+    string? Worker,
+    string? Queue,
+    string? Error,
+    string? Result,
+    byte[]? ResultBase64
+)
+{
+    public static JobStepOutput Of(JobStep step) =>
+        new(
+            step.Name,
+            JobTable.Text(step.Kind),
+            JobTable.Text(step.State),
+            step.Attempts,
+            JobTable.Text(step.StartedAt),
+            (step.EndedAt - step.StartedAt)?.TotalSeconds,
+            JobTable.Text(step.DueAt),
+            JobTable.Text(step.Undo),
+            JobTable.Text(step.UndoneAt),
+            step.Worker,
+            step.Queue,
+            step.Error,
+            DataWriter.TryText(step.Result),
+            DataWriter.TryBinary(step.Result)
+        );
+}
+
+internal sealed record WorkerOutput(
+    string Queue,
+    string Name,
+    string? Process,
+    string? Datacenter,
+    string? Version,
+    IReadOnlyList<string>? Kinds
+) : IJsonOutput
+{
+    public static WorkerOutput Of(string queue, JobWorkerInfo worker) =>
+        new(queue, worker.Name, worker.Process, worker.Datacenter, worker.Version, worker.Kinds);
+}
+
+internal sealed record WorkerListOutput(IEnumerable<WorkerOutput> Workers) : IJsonOutput;
 
 internal sealed record JobPurgeOutput(long Removed) : IJsonOutput;
 
@@ -95,7 +155,8 @@ internal sealed record QueueOutput(
     long Dead,
     long Cancelled,
     bool Paused,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] int? Limit
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] int? Limit,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Rate
 ) : IJsonOutput
 {
     public static QueueOutput Of(string queue, JobQueueStatus status) =>
@@ -107,17 +168,25 @@ internal sealed record QueueOutput(
             status.Dead,
             status.Cancelled,
             status.IsPaused,
-            status.Limit
+            status.Limit,
+            status.Rate is { } rate ? $"{rate.Count}/{GoDuration.Write(rate.Period)}" : null
         );
 }
 
 internal sealed record QueueListOutput(IEnumerable<QueueOutput> Queues) : IJsonOutput;
 
-internal sealed record ScheduleOutput(string Queue, string Name, string Cron, string TimeZone, string Next)
+internal sealed record ScheduleOutput(string Queue, string Name, string Cron, string TimeZone, string Next, bool Paused)
     : IJsonOutput
 {
     public static ScheduleOutput Of(string queue, JobSchedule schedule) =>
-        new(queue, schedule.Name, schedule.Cron, schedule.Options.TimeZone, JobTable.Text(schedule.Next));
+        new(
+            queue,
+            schedule.Name,
+            schedule.Cron,
+            schedule.Options.TimeZone,
+            JobTable.Text(schedule.Next),
+            schedule.IsPaused
+        );
 }
 
 internal sealed record ScheduleListOutput(IEnumerable<ScheduleOutput> Schedules) : IJsonOutput;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using Loom.Server.Cli.Shell;
@@ -10,7 +11,7 @@ internal static class JobTable
 {
     private const int ErrorColumn = 60;
 
-    public static string Text(JobState state) => state.ToString().ToLowerInvariant();
+    public static string Text(Enum value) => value.ToString().ToLowerInvariant();
 
     public static void Write(DataWriter data, IReadOnlyList<JobInfo> jobs, bool more)
     {
@@ -21,7 +22,7 @@ internal static class JobTable
         else
         {
             data.Table(
-                ["QUEUE", "ID", "STATE", "ATTEMPTS", "PRIORITY", "DUE", "WORKER", "ERROR", "KIND"],
+                ["QUEUE", "ID", "STATE", "ATTEMPTS", "PRIORITY", "DUE", "WORKER", "ERROR", "KIND", "WAITS FOR"],
                 [.. jobs.Select(Row)],
                 isWide: true
             );
@@ -37,13 +38,27 @@ internal static class JobTable
         }
 
         data.Table(
-            ["QUEUE", "WAITING", "RUNNING", "DONE", "DEAD", "CANCELLED", "STATUS", "LIMIT"],
+            ["QUEUE", "WAITING", "RUNNING", "DONE", "DEAD", "CANCELLED", "STATUS", "LIMIT", "RATE"],
             [.. queues.Select(Row)]
         );
     }
 
-    /// <summary>The steps are null for a job that is no graph.</summary>
-    public static void Write(DataWriter data, JobDetails job, IReadOnlyList<JobInfo>? steps)
+    public static void Write(DataWriter data, IReadOnlyList<WorkerOutput> workers)
+    {
+        if (data.IsJson)
+        {
+            data.JsonList(workers, items => new WorkerListOutput(items));
+            return;
+        }
+
+        data.Table(
+            ["QUEUE", "NAME", "PROCESS", "DATACENTER", "VERSION", "KINDS"],
+            [.. workers.Select(Row)],
+            isWide: true
+        );
+    }
+
+    public static void Write(DataWriter data, JobDetails job, IReadOnlyList<JobStep> steps)
     {
         JobInfo info = job.Info;
         ReadOnlyMemory<byte> payload = job.Payload;
@@ -54,24 +69,28 @@ internal static class JobTable
             data.Json(
                 JobOutput.Of(info),
                 JobBytesOutput.Of(payload, progress, result),
-                new JobStepsOutput((steps ?? []).Select(JobOutput.Of))
+                new JobStepsOutput(steps.Select(JobStepOutput.Of))
             );
             return;
         }
 
-        (string Name, string Text)[] facts =
+        (string Name, string? Text)[] facts =
         [
             ("queue", Printable(info.Queue)),
             ("id", Printable(info.Id)),
             ("state", Text(info.State)),
             ("kind", Printable(info.Kind)),
-            ("graph", Printable(info.Graph)),
-            ("after", Printable(string.Join(", ", info.After))),
+            ("undo", Undo(info)),
+            ("waits for", Printable(info.WaitsFor)),
+            ("parent", Printable(info.Parent)),
+            ("order key", Printable(info.OrderKey)),
+            ("concurrency", Printable(info.ConcurrencyKey)),
             ("attempts", Attempts(info)),
             ("takeovers", info.Takeovers.ToString(CultureInfo.InvariantCulture)),
             ("priority", info.Priority.ToString(CultureInfo.InvariantCulture)),
             ("created", Text(info.CreatedAt)),
             ("due", Text(info.DueAt)),
+            ("deadline", Text(info.Deadline)),
             ("ended", Text(info.EndedAt)),
             ("worker", Printable(info.Worker)),
             .. info.Failures.Select(one => ("failure", Failure(one))),
@@ -79,11 +98,11 @@ internal static class JobTable
             ("progress", DataWriter.Printable(progress)),
             ("result", DataWriter.Printable(result)),
             .. Lines(info.Error).Select(line => ("error", Printable(line))),
-            .. (steps ?? []).Select(step => ("step", Step(step))),
+            .. steps.Select(step => (Text(step.Kind), Step(step))),
         ];
-        foreach ((string name, string text) in facts.Where(fact => fact.Text.Length > 0))
+        foreach ((string name, string? text) in facts.Where(fact => fact.Text?.Length > 0))
         {
-            data.Fact(name, text);
+            data.Fact(name, text!);
         }
     }
 
@@ -108,7 +127,7 @@ internal static class JobTable
                             Printable(each.Schedule.Name),
                             Printable(each.Schedule.Cron),
                             Printable(each.Schedule.Options.TimeZone),
-                            Text(each.Schedule.Next),
+                            each.Schedule.IsPaused ? "paused" : Text(each.Schedule.Next),
                         ]
                 ),
             ]
@@ -125,10 +144,11 @@ internal static class JobTable
             Text(job.State),
             Attempts(job),
             job.Priority.ToString(CultureInfo.InvariantCulture),
-            Text(job.DueAt),
+            Text(job.DueAt) ?? "",
             Printable(job.Worker),
             Printable(error.Length > ErrorColumn ? error[..ErrorColumn] + "…" : error),
-            Printable(job.Kind ?? (job.IsGraph ? "(graph)" : "")),
+            Printable(job.Kind),
+            Printable(job.WaitsFor),
         ];
     }
 
@@ -140,12 +160,49 @@ internal static class JobTable
             ),
             queue.Paused ? "paused" : "active",
             queue.Limit?.ToString(CultureInfo.InvariantCulture) ?? "none",
+            queue.Rate ?? "none",
         ];
 
-    private static string Step(JobInfo step) =>
-        Printable(
-            $"{step.Id} {Text(step.State)} {Attempts(step)}{(step.After.Count > 0 ? " after " : "")}{string.Join(", ", step.After)}"
+    private static IReadOnlyList<string> Row(WorkerOutput worker) =>
+        Array.ConvertAll<string?, string>(
+            [
+                worker.Queue,
+                worker.Name,
+                worker.Process,
+                worker.Datacenter,
+                worker.Version,
+                string.Join(',', worker.Kinds ?? ["all"]),
+            ],
+            Printable
         );
+
+    private static string? Undo(JobInfo job) =>
+        job switch
+        {
+            { EndsAs: not null, State: JobState.Dead } => "FAILED; a retry repeats only the undo",
+            { EndsAs: { } end } => $"under way; then the job is {Text(end)}",
+            { IsUndone: true } => "done; a retry begins anew",
+            _ => null,
+        };
+
+    private static string Step(JobStep step)
+    {
+        string?[] parts =
+        [
+            $"{Text(step.StartedAt)} {step.Name}: {Text(step.State)}",
+            step.EndedAt - step.StartedAt is { } took
+                ? FormattableString.Invariant($"{took.TotalSeconds:0.###} s")
+                : null,
+            step.Attempts > 1 ? $"{step.Attempts} attempts" : null,
+            step.DueAt is null ? null : $"due {Text(step.DueAt)}",
+            step.Queue is null ? null : $"queue {step.Queue}",
+            step.Undo is JobUndoState.None or JobUndoState.Possible
+                ? null
+                : $"undo {Text(step.Undo)} {Text(step.UndoneAt)}".TrimEnd(),
+            Lines(step.Error).FirstOrDefault(),
+        ];
+        return Printable(string.Join(", ", parts.OfType<string>()));
+    }
 
     private static string Failure(JobFailure one) =>
         Printable($"attempt {one.Attempt} at {Text(one.EndedAt)} on {one.Worker}: {one.Error}");
@@ -155,8 +212,9 @@ internal static class JobTable
 
     private static string Attempts(JobInfo job) => $"{job.Attempts}/{job.MaxAttempts}";
 
-    public static string Text(DateTimeOffset? time) =>
-        time?.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) ?? "";
+    [return: NotNullIfNotNull(nameof(time))]
+    public static string? Text(DateTimeOffset? time) =>
+        time?.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture);
 
     private static string Printable(string? text) => DataWriter.Printable(Encoding.UTF8.GetBytes(text ?? ""));
 }

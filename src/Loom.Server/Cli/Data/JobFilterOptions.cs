@@ -1,0 +1,44 @@
+using System.CommandLine;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Data;
+
+/// <summary>The options by which a command chooses jobs. A list shows what a change with the same options would take.</summary>
+internal sealed class JobFilterOptions
+{
+    private readonly Option<JobState?> state = new("--state") { Description = "only jobs in this state" };
+    private readonly Option<string?> prefix = new("--prefix") { Description = "only jobs whose id begins so" };
+    private readonly Option<string?> kind = new("--kind") { Description = "only jobs of this kind" };
+    private readonly Option<string?> key = new("--job-key")
+    {
+        Description = "only jobs with this order key or concurrency key",
+    };
+    private readonly Option<string?> error = new("--error") { Description = "only jobs whose error has this text" };
+
+    public JobFilterOptions(Command command, bool needsState = false)
+    {
+        state.Required = needsState;
+        foreach (Option option in (Option[])[state, prefix, kind, key, error])
+        {
+            command.Add(option);
+        }
+    }
+
+    public JobFilter Read(ParseResult parsed)
+    {
+        return new JobFilter
+        {
+            State = parsed.GetValue(state),
+            IdPrefix = Text(prefix),
+            Kind = Text(kind),
+            Key = Text(key),
+            Error = Text(error),
+        };
+
+        // A variable that a script forgot to set must not choose all jobs.
+        string? Text(Option<string?> option) =>
+            parsed.GetValue(option) is not "" and var text
+                ? text
+                : throw CommandException.Usage($"{option.Name} is empty", "give it a text, or leave it out");
+    }
+}
