@@ -50,16 +50,6 @@ internal sealed class FirstGuessTests
             .Append(job.Payload);
         Assert.That(stored.Select(Support.Steps.Text), Is.EqualTo(Enumerable.Repeat("""{"name":"pear"}""", 4)));
         Assert.That(job.GetPayload<Item>(), Is.EqualTo(pear));
-
-        JobGraph other = new();
-        other.Add("step", pear);
-        await Assert.ThatAsync(
-            async () => await jobs.EnqueueAsync(other),
-            Throws.ArgumentException.With.Message.Contains("new JobGraph(store.JsonOptions)")
-        );
-        JobGraph same = new(store.JsonOptions);
-        same.Add("step", pear);
-        Assert.That((await jobs.EnqueueAsync(same)).WasAdded, Is.True);
     }
 
     private sealed record Item(string Name);

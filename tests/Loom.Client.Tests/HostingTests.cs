@@ -55,7 +55,7 @@ internal sealed class HostingTests
         // using Loom.Store;
         await using LoomClient store = new(new LoomClientOptions { Endpoints = endpoints, Datacenter = "east" });
         long visits = await store.AddAsync("visits", 1, ct);
-        await new LoomJobs(store, "mail").EnqueueAsync("welcome"u8.ToArray(), ct);
+        await new LoomJobs(store, "mail").EnqueueAsync("ann@example.com", new() { Kind = "welcome" }, ct);
         // end
 
         Assert.That(visits, Is.EqualTo(1));

@@ -1,4 +1,5 @@
 using System.Reflection;
+using Loom.Store.Tests.Jobs;
 using Loom.Store.Tests.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -49,9 +50,9 @@ internal sealed class StoreWithoutReplicaTests
     public async Task A_job()
     {
         LoomJobs jobs = new(store, "mail");
-        EnqueueResult added = await jobs.EnqueueAsync("ann");
-        await using JobWorker worker = jobs.OpenWorker();
-        await using JobClaim job = await worker.ClaimAsync();
+        EnqueueResult added = await jobs.EnqueuePlainAsync("ann");
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        JobClaim job = await worker.NextAsync();
         await job.CompleteAsync(t => t.Put("sent", job.GetPayload<string>()));
 
         Assert.That((await jobs.GetAsync(added.Id))!.Info.State, Is.EqualTo(JobState.Done));

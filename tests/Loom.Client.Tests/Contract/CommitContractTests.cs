@@ -121,7 +121,7 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
         await using LockHandle hold = await Store.LockAsync(Prefix + "lock");
         Revision written = await hold.Store.PutAsync(Prefix + "k", 1);
         LoomJobs jobs = Store.Jobs(Prefix.TrimEnd('/'));
-        EnqueueResult job = await jobs.EnqueueAsync("hello");
+        EnqueueResult job = await jobs.EnqueueAsync("hello", new() { Kind = "greeting" });
         StoreInfo info = await Store.GetInfoAsync();
 
         Assert.That((await jobs.GetAsync(job.Id))!.GetPayload<string>(), Is.EqualTo("hello"));

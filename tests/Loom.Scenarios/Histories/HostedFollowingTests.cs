@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Grpc.Net.Client;
@@ -34,10 +33,10 @@ public sealed class HostedFollowingTests
         (isObserver ? builder.Services.AddLoom(site.Configure) : builder.Services.AddLoomClient(site.Configure))
             .AddConfiguration(builder.Configuration, "config/")
             .AddLeaderService<Leading>("boss", options => options.TimeToLive = TimeSpan.FromHours(1))
-            .AddJobWorker<Working>("work", options => options.TimeToLive = TimeSpan.FromHours(1));
+            .AddJobHandler<Working>("work", options => options.TimeToLive = TimeSpan.FromHours(1));
         using IHost host = builder.Build();
         await host.StartAsync();
-        await new LoomJobs(other, "work").EnqueueAsync("long"u8.ToArray());
+        await new LoomJobs(other, "work").EnqueueAsync(new Work("long"));
         await Wait.UntilAsync(() => runs.Contains("leads in 0") && runs.Contains("long in 0"));
         string backup = site.Save();
         await PutAsync(other, "config/level", "lost");
@@ -48,9 +47,9 @@ public sealed class HostedFollowingTests
 
         await Wait.UntilAsync(() => builder.Configuration["level"] == "kept");
 
-        // For its next claim the worker revokes its lost lease, which frees the job that the backup has as running.
+        // The backup has the job as running, and no handler holds it. So its worker gives it back.
         await KeysAsync(other, "config/");
-        await new LoomJobs(other, "work").EnqueueAsync("next"u8.ToArray());
+        await new LoomJobs(other, "work").EnqueueAsync(new Work("next"));
         await Wait.UntilAsync(
             () => runs.Contains("leads in 1") && runs.Contains("long in 1"),
             () => string.Join(", ", runs)
@@ -69,7 +68,9 @@ public sealed class HostedFollowingTests
         await PutAsync(other, "kept");
         string backup = site.Save();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddLoomClient(site.Configure).AddJobSchedule("work", "nightly", "0 3 * * *");
+        builder
+            .Services.AddLoomClient(site.Configure)
+            .AddJobSchedule("work", "nightly", "0 3 * * *", new Work("nightly"));
         using IHost host = builder.Build();
         await host.StartAsync();
         await UntilStoredAsync();
@@ -166,11 +167,13 @@ public sealed class HostedFollowingTests
         }
     }
 
-    private sealed class Working(Runs runs) : IJobHandler
+    private sealed record Work(string Name);
+
+    private sealed class Working(Runs runs) : IJobHandler<Work>
     {
-        public async Task RunAsync(JobClaim job, CancellationToken cancellationToken)
+        public async Task RunAsync(Work payload, JobClaim job, CancellationToken cancellationToken)
         {
-            runs.Enqueue($"{Encoding.UTF8.GetString(job.Payload.Span)} in {job.Token.Epoch}");
+            runs.Enqueue($"{payload.Name} in {job.Token.Epoch}");
             await Task.Delay(Timeout.Infinite, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             runs.Enqueue($"job of {job.Token.Epoch} ended");

@@ -18,8 +18,9 @@ public sealed class LostValueTests
     {
         await using Site site = await OneAsync();
         LoomClient client = await site.ConnectAsync();
-        string lost = (await new LoomJobs(client, "work").EnqueueAsync(Encoding.ASCII.GetBytes(Marker))).Id;
-        _ = await new LoomJobs(client, "work").EnqueueAsync("healthy"u8.ToArray());
+        JobOptions bytes = new() { Kind = "bytes" };
+        string lost = (await new LoomJobs(client, "work").EnqueueAsync(Encoding.ASCII.GetBytes(Marker), bytes)).Id;
+        _ = await new LoomJobs(client, "work").EnqueueAsync("healthy"u8.ToArray(), bytes);
         _ = await People(client).PutAsync(1, new Person(Marker));
         await DamageAsync(site, client);
         ILoomStore store = isObserver ? await site.ObserveAsync() : client;

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Loom.Raft;
 using Loom.Store.Backups;
 using Loom.Store.Tests.Events;
+using Loom.Store.Tests.Jobs;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
@@ -160,7 +161,7 @@ internal sealed class LostDisksTests : BackupFolderTest
         await store.Auth.EnableAsync();
         await store.Leases.GrantAsync(TimeSpan.FromHours(1), id: 7);
         await store.PutAsync("held"u8.ToArray(), Secret, lease: 7);
-        await new LoomJobs(store, "mail").EnqueueAsync(Secret);
+        await new LoomJobs(store, "mail").EnqueuePlainAsync(Secret);
         return 7;
     }
 

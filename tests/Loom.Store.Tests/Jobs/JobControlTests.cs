@@ -9,15 +9,13 @@ namespace Loom.Store.Tests.Jobs;
 internal sealed class JobControlTests
 {
     [Test]
-    public async Task An_attempt_over_its_time_limit_fails_also_if_its_handler_ignores_the_token([Values] bool ignores)
+    public async Task An_attempt_fails_at_its_own_time_limit_or_else_at_that_of_its_worker()
     {
         await using RunningQueue queue = new RunningQueue().Start(configure: options =>
             options.Timeout = TimeSpan.FromHours(1)
         );
-        TaskCompletionSource never = new();
-        queue.Handler = (_, token) => ignores ? never.Task : Task.Delay(Timeout.Infinite, token);
-        await queue.Jobs.EnqueueAsync(
-            default,
+        queue.Handler = (_, token) => Task.Delay(Timeout.Infinite, token);
+        await queue.Jobs.EnqueuePlainAsync(
             new()
             {
                 Key = "own",
@@ -25,7 +23,7 @@ internal sealed class JobControlTests
                 Timeout = TimeSpan.FromMinutes(1),
             }
         );
-        await queue.Jobs.EnqueueAsync(default, new() { Key = "usual", MaxAttempts = 1 });
+        await queue.Jobs.EnqueuePlainAsync(new() { Key = "usual", MaxAttempts = 1 });
         await Wait.UntilAsync(() => queue.Begun.Length == 2);
 
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(1));
@@ -44,7 +42,7 @@ internal sealed class JobControlTests
             queue.Begun.Length < 3
                 ? job.PostponeAsync(TimeSpan.FromMinutes(minutes), token).AsTask()
                 : Task.CompletedTask;
-        await queue.Jobs.EnqueueAsync(default, new() { Key = "j", MaxAttempts = 1 });
+        await queue.Jobs.EnqueuePlainAsync(new() { Key = "j", MaxAttempts = 1 });
 
         await queue.Test.RunJobsAsync(TimeSpan.FromMinutes(2 * minutes) - TimeSpan.FromSeconds(1));
         Assert.That(queue.Begun, Has.Length.EqualTo(2));
@@ -56,25 +54,24 @@ internal sealed class JobControlTests
     }
 
     [Test]
-    public async Task A_job_replaces_one_that_waits_or_is_done_and_not_one_that_runs([Values(0, 1, 60)] int minutes)
+    public async Task A_job_replaces_one_that_waits_or_is_done([Values(0, 1, 60)] int minutes)
     {
         await using RunningQueue queue = new();
-        await using JobWorker worker = queue.Jobs.OpenWorker();
+        await using ManualWorker worker = queue.Jobs.OpenManualWorker();
         JobOptions replacing = new() { Key = "j", Replace = true };
-        await queue.Jobs.EnqueueAsync("old", replacing with { Delay = TimeSpan.FromMinutes(minutes) });
-        Assert.That((await queue.Jobs.EnqueueAsync("ignored", new() { Key = "j" })).WasAdded, Is.False);
+        await queue.Jobs.EnqueuePlainAsync("old", replacing with { Delay = TimeSpan.FromMinutes(minutes) });
+        Assert.That((await queue.Jobs.EnqueuePlainAsync("ignored", new() { Key = "j" })).WasAdded, Is.False);
         Assert.That(
-            (await queue.Jobs.EnqueueAsync("new", replacing with { Delay = TimeSpan.FromMinutes(90) })).WasAdded
+            (await queue.Jobs.EnqueuePlainAsync("new", replacing with { Delay = TimeSpan.FromMinutes(90) })).WasAdded
         );
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(89.9));
         await worker.NothingIsDueAsync(queue.Jobs);
 
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(0.1));
-        await using JobClaim job = await worker.NextAsync();
+        JobClaim job = await worker.NextAsync();
         Assert.That(job.GetPayload<string>(), Is.EqualTo("new"));
-        Assert.That((await queue.Jobs.EnqueueAsync("late", replacing)).WasAdded, Is.False);
         await job.CompleteAsync();
-        Assert.That((await queue.Jobs.EnqueueAsync("again", replacing)).WasAdded);
+        Assert.That((await queue.Jobs.EnqueuePlainAsync("again", replacing)).WasAdded);
         Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo((string[])["j"]));
     }
 
@@ -114,7 +111,7 @@ internal sealed class JobControlTests
             await job.HeartbeatAsync(1, token);
             throw job.Info.Attempts == 1 ? new IOException() : new FormatException();
         };
-        await queue.Jobs.EnqueueAsync("payload", new() { Key = "j" });
+        await queue.Jobs.EnqueuePlainAsync("payload", new() { Key = "j" });
 
         await queue.Test.RunJobsAsync(TimeSpan.FromMinutes(129));
         Assert.That(dead.Select(job => (job.Id, job.Attempts)), Is.EqualTo([("j", 2)]));
@@ -128,22 +125,22 @@ internal sealed class JobControlTests
     public async Task Thousands_of_delayed_jobs_are_one_write_cost_the_worker_nothing_and_can_be_purged()
     {
         await using RunningQueue queue = new();
-        await using JobWorker worker = queue.Jobs.OpenWorker();
-        JobOptions later = new() { Delay = TimeSpan.FromDays(1) };
-        IReadOnlyList<string> ids = await queue.Jobs.EnqueueManyAsync(Enumerable.Range(0, 2000), _ => later);
+        await using ManualWorker worker = queue.Jobs.OpenManualWorker();
+        JobOptions later = Plain with { Delay = TimeSpan.FromDays(1) };
+        IReadOnlyList<EnqueueResult> added = await queue.Jobs.EnqueueManyAsync(Enumerable.Range(0, 2000), _ => later);
         Assert.That(
             queue.Test.Store.Range(new(KeyRange.All)).Pairs.Select(pair => pair.ModRevision).Distinct(),
             Has.Exactly(1).Items
         );
         await worker.NothingIsDueAsync(queue.Jobs);
         await queue.Test.AdvanceAsync(TimeSpan.Zero);
-        Assert.That(worker.Parts.View.Summary.Jobs, Is.Zero);
+        Assert.That(worker.Parts.View.Summary.Keys, Is.EqualTo(1), "only the worker's own key");
 
-        Assert.That(await queue.Jobs.RetryAsync(ids[7]));
-        await using JobClaim running = await worker.NextAsync();
+        Assert.That(await queue.Jobs.RetryAsync(added[7].Id));
+        JobClaim running = await worker.NextAsync();
         Assert.That(await queue.Jobs.PurgeAsync(JobState.Waiting), Is.EqualTo(1999));
-        Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo([ids[7]]));
-        Assert.That(Keys(queue.Test.Store), Has.Length.LessThanOrEqualTo(4), "no timer of a purged job is left");
+        Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo([added[7].Id]));
+        Assert.That(Keys(queue.Test.Store), Has.Length.EqualTo(1), "no timer of a purged job is left");
     }
 
     [Test]
@@ -151,7 +148,7 @@ internal sealed class JobControlTests
     {
         await using RunningQueue queue = new();
         LoomException? refused = await Assert.ThrowsAsync<LoomException>(async () =>
-            await queue.Jobs.EnqueueManyAsync(["small", new string('x', 2_000_000)])
+            await queue.Jobs.EnqueueManyAsync(["small", new string('x', 2_000_000)], _ => Plain)
         );
         Assert.That(refused!.Code, Is.EqualTo(LoomErrorCode.RequestTooLarge));
         Assert.That(Keys(queue.Test.Store), Is.Empty);
@@ -163,30 +160,13 @@ internal sealed class JobControlTests
         await using RunningQueue queue = new(new LoomOptions { MaxTransactionOperations = operations });
         for (int i = 0; i < 200; i++)
         {
-            await queue.Jobs.EnqueueAsync(i, new() { Delay = TimeSpan.FromHours(1) });
+            await queue.Jobs.EnqueuePlainAsync(i, new() { Delay = TimeSpan.FromHours(1) });
         }
 
         long before = queue.Test.Store.Status.Revision.Number;
         await queue.Start(configure: options => options.Concurrency = 50).Test.RunJobsAsync(TimeSpan.FromHours(1));
         Assert.That(queue.Begun, Has.Length.EqualTo(200).And.Unique);
         Assert.That(queue.Test.Store.Status.Revision.Number - before, Is.LessThan(3 * 200));
-    }
-
-    [Test]
-    [Category(Tier.Slow)]
-    public async Task A_job_as_the_first_version_has_stored_it_still_runs()
-    {
-        await using RunningQueue queue = new();
-        await queue.Test.Store.PutAsync(
-            "loom/jobs/q/live/job/a/:b",
-            """{"maxAttempts":10,"createdAt":"2000-01-01T00:00:00+00:00","dueAt":"2000-01-01T02:00:00+00:00"}"""
-        );
-        await queue.Test.Store.PutAsync("loom/jobs/q/payload/a/:b", """{"Name":"vm"}""");
-        queue.Handler = (job, _) =>
-            job.GetPayload<Machine>().Name == "vm" ? Task.CompletedTask : throw new FormatException();
-
-        await queue.Start().Test.RunJobsAsync(TimeSpan.FromHours(2));
-        Assert.That(await queue.Jobs.IdsAsync(JobState.Done), Is.EqualTo((string[])["a/:b"]));
     }
 
     [Test]
@@ -210,7 +190,10 @@ internal sealed class JobControlTests
         Activity? span = null;
         queue.Handler = (_, _) => Task.FromResult(span = Activity.Current);
         await queue.Start().Test.RunJobsAsync();
-        Assert.That((span?.ParentSpanId, span?.GetTagItem("loom.job.kind")), Is.EqualTo((request.SpanId, "Machine")));
+        Assert.That(
+            (span?.ParentSpanId, span?.GetTagItem("loom.job.kind")),
+            Is.EqualTo((request.SpanId, "Loom.Store.Tests.Jobs.JobControlTests.Machine"))
+        );
     }
 
     private sealed record Machine(string Name);

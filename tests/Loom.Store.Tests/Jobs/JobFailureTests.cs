@@ -23,7 +23,7 @@ internal sealed class JobFailureTests
                 12 => job.FailAsync(new string('x', 300), retry: true, token).AsTask(),
                 _ => Task.CompletedTask,
             };
-        await queue.Jobs.EnqueueAsync(default, new() { Key = "j" });
+        await queue.Jobs.EnqueuePlainAsync(new() { Key = "j" });
         await queue.Jobs.UntilAsync("j", JobState.Done);
 
         JobInfo job = await queue.Jobs.InfoAsync("j");
@@ -32,7 +32,7 @@ internal sealed class JobFailureTests
         Assert.That(job.Failures[^1].Error, Has.Length.EqualTo(200));
         Assert.That(job, Is.EqualTo(await queue.Jobs.InfoAsync("j")).And.Not.EqualTo(job with { Failures = [] }));
         Assert.That(
-            JobRecord.Read(queue.Test.Store.Get(queue.Jobs.Keys.Ended["j"])!.Value).Failures,
+            JobRecord.Read(queue.Test.Store.Get(queue.Jobs.Keys.Done["j"])!.Value).ToInfo("q", "j").Failures,
             Is.EqualTo(job.Failures),
             "the store holds no more than the caller sees"
         );
@@ -43,16 +43,16 @@ internal sealed class JobFailureTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.EnqueueAsync(default, new() { Key = "j" });
-        await using (JobWorker first = jobs.OpenWorker(new() { Name = "first" }))
+        await jobs.EnqueuePlainAsync(new() { Key = "j" });
+        await using (ManualWorker first = jobs.OpenManualWorker(new() { Name = "first" }))
         {
             await (await first.NextAsync()).PostponeAsync(TimeSpan.Zero);
             _ = await first.NextAsync();
-            Assert.That(S(test.Store.Get(jobs.Keys.Open["j"])!.Value), Does.Not.Contain("failures"));
+            Assert.That((await jobs.InfoAsync("j")).Failures, Is.Empty);
         }
 
-        await using JobWorker second = jobs.OpenWorker();
-        await using JobClaim job = await second.NextAsync();
+        await using ManualWorker second = jobs.OpenManualWorker();
+        JobClaim job = await second.NextAsync();
         Assert.That(
             (await jobs.InfoAsync("j")).Failures,
             Is.EqualTo([new JobFailure(1, job.Info.CreatedAt, "first", "The worker died, or lost its lease.")])
@@ -60,10 +60,12 @@ internal sealed class JobFailureTests
     }
 
     [Test]
-    public void Failures_that_another_program_wrote_are_read_without_nulls() =>
+    public void Failures_that_cannot_be_read_are_none() =>
         Assert.That(
-            JobRecord.Read(B("""{"failures":[null,{"attempt":1}]}""")).ToInfo("q", "j", JobState.Dead).Failures,
-            Is.EqualTo([new JobFailure(1, default, "", "")])
+            new JobRecord { Failures = B("[1") }
+                .ToInfo("q", "j")
+                .Failures,
+            Is.Empty
         );
 
     [Test]
@@ -71,8 +73,8 @@ internal sealed class JobFailureTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.EnqueueAsync(default, new() { Key = "lost", MaxAttempts = 1 });
-        await using (JobWorker dying = jobs.OpenWorker())
+        await jobs.EnqueuePlainAsync(new() { Key = "lost", MaxAttempts = 1 });
+        await using (ManualWorker dying = jobs.OpenManualWorker())
         {
             _ = await dying.NextAsync();
         }
@@ -86,11 +88,11 @@ internal sealed class JobFailureTests
             heard.Enqueue("ended");
         }
 
-        await using (JobWorker worker = jobs.OpenWorker(new() { OnDead = HangAsync }))
+        await using (ManualWorker worker = jobs.OpenManualWorker(new() { OnDead = HangAsync }))
         {
             Task<JobClaim> next = worker.NextAsync();
             await Wait.UntilAsync(() => !heard.IsEmpty, "the hook has begun");
-            await jobs.EnqueueAsync(default);
+            await jobs.EnqueuePlainAsync();
             await (await next).CompleteAsync();
         }
 
@@ -102,11 +104,10 @@ internal sealed class JobFailureTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.EnqueueManyAsync([
-            (default, new() { ConcurrencyKey = "ann" }),
-            (default, new() { ConcurrencyKey = "ann" }),
-        ]);
-        await using (JobWorker worker = jobs.OpenWorker(new() { RetryPolicy = (_, _) => TimeSpan.FromHours(2) }))
+        await jobs.EnqueueManyAsync([1, 2], _ => Plain with { OrderKey = "ann" });
+        await using (
+            ManualWorker worker = jobs.OpenManualWorker(new() { RetryPolicy = (_, _) => TimeSpan.FromHours(2) })
+        )
         {
             await (await worker.NextAsync()).FailAsync("no");
         }
@@ -118,21 +119,26 @@ internal sealed class JobFailureTests
     }
 
     [Test]
-    public async Task All_dead_jobs_and_graphs_are_retried_and_no_other()
+    public async Task All_dead_jobs_are_retried_with_their_children_and_no_other()
     {
         await using RunningQueue queue = new RunningQueue().Start();
-        queue.Handler = (job, token) => job.FailAsync("no", retry: false, token).AsTask();
-        JobGraph graph = new();
-        graph.Add("step", default);
-        await queue.Jobs.EnqueueAsync(graph, new() { Key = "graph" });
-        await queue.Jobs.EnqueueAsync(default, new() { Key = "plain" });
-        await queue.Jobs.EnqueueAsync(default, new() { Key = "cancelled", Delay = TimeSpan.FromDays(1) });
+        bool fails = true;
+        queue.Handler = (job, token) =>
+            job.Id == "parent" ? job.CallAsync("child", 1, Plain)
+            : fails ? job.FailAsync("no", retry: false, token).AsTask()
+            : Task.CompletedTask;
+        await queue.Jobs.EnqueuePlainAsync(new() { Key = "parent" });
+        await queue.Jobs.EnqueuePlainAsync(new() { Key = "plain" });
+        await queue.Jobs.EnqueuePlainAsync(new() { Key = "cancelled", Delay = TimeSpan.FromDays(1) });
         await queue.Jobs.CancelAsync("cancelled");
         await queue.Test.RunJobsAsync();
 
-        queue.Handler = (_, _) => Task.CompletedTask;
-        Assert.That(await queue.Jobs.RetryDeadAsync(default), Is.EqualTo(2));
+        fails = false;
+        Assert.That(await queue.Jobs.RetryAllAsync(JobState.Dead), Is.EqualTo(2));
         await queue.Test.RunJobsAsync();
-        Assert.That(await queue.Jobs.IdsAsync(JobState.Done), Is.EqualTo((string[])["graph", "graph/:step", "plain"]));
+        Assert.That(
+            await queue.Jobs.IdsAsync(JobState.Done),
+            Is.EqualTo((string[])["parent", "parent/:child", "plain"])
+        );
     }
 }

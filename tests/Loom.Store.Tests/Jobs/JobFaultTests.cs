@@ -115,12 +115,7 @@ internal sealed class JobFaultTests
             foreach (string id in Ids)
             {
                 // The first enqueue may have failed. If it has not, this one must change nothing.
-                // An enqueue replaces a cancelled or dead job, and a worker may put one aside at this moment.
-                await store.CommitAsync(t =>
-                {
-                    t.When(Conditions.Missing(jobs.Keys.Cancelled[id])).When(Conditions.Missing(jobs.Keys.Dead[id]));
-                    jobs.Enqueue(t, default, OptionsOf(id));
-                });
+                await EnqueueAsync(store, id);
             }
 
             await Wait.UntilAsync(
@@ -164,7 +159,7 @@ internal sealed class JobFaultTests
         }
 
         private static Task<EnqueueResult> EnqueueAsync(ILoomReplica store, string id) =>
-            new LoomJobs(store, "q").EnqueueAsync(default, OptionsOf(id)).AsTask();
+            new LoomJobs(store, "q").EnqueuePlainAsync(OptionsOf(id)).AsTask();
 
         private static JobOptions OptionsOf(string id) => new() { Key = id, MaxAttempts = int.MaxValue };
 

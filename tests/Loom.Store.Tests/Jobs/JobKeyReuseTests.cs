@@ -52,11 +52,13 @@ internal sealed class JobKeyReuseTests
         {
             Replace = random.Next(2) == 0,
             ConcurrencyKey = random.Next(2) == 0 ? "c" : null,
+            OrderKey = random.Next(2) == 0 ? "o" : null,
+            Deadline = random.Next(4) == 0 ? TimeSpan.FromMinutes(4) : null,
         };
         return random.Next(12) switch
         {
-            0 or 1 => jobs.EnqueueAsync(random.Next(4), own).AsTask(),
-            2 or 3 => jobs.EnqueueAsync(Graph(random.Next(), withFailure: true), options).AsTask(),
+            0 or 1 or 2 => jobs.EnqueueAsync(new Plan(random.Next(8), ""), own).AsTask(),
+            3 => jobs.EnqueueAsync(new Plan(random.Next(8), new string('x', 600)), own).AsTask(),
             4 => jobs.CancelAsync(any).AsTask(),
             5 => jobs.RetryAsync(any).AsTask(),
             6 => jobs.RemoveAsync(any).AsTask(),
@@ -76,37 +78,27 @@ internal sealed class JobKeyReuseTests
         await store.Maintenance.CompactAsync(store.Status.Revision);
     }
 
-    /// <summary>A payload of 0 fails, and one of 1 adds steps.</summary>
-    private static Task HandleAsync(JobClaim job, CancellationToken token)
+    /// <summary>From the number 2 on, a job has a step. From 4 on, it calls a child, and 0, 3 and 6 fail.</summary>
+    private static async Task HandleAsync(JobClaim job, CancellationToken token)
     {
-        int payload = job.GetPayload<int>();
-        if (payload == 1 && job.Id.Length < 487)
+        Plan plan = job.GetPayload<Plan>();
+        await job.HeartbeatAsync(1, token);
+        if (plan.Number >= 2)
         {
-            job.AddSteps(Graph((int)job.Token.Revision.Number, withFailure: job.Info.Graph is null));
+            await job.StepAsync("a", _ => Task.CompletedTask, undo: _ => Task.CompletedTask);
         }
 
-        job.SetResult(payload);
-        return payload == 0 ? job.FailAsync("no", retry: true, token).AsTask() : Task.CompletedTask;
-    }
-
-    private static JobGraph Graph(int seed, bool withFailure)
-    {
-        Random random = new(seed);
-        JobOptions late = new()
+        if (plan.Number >= 4)
         {
-            ConcurrencyKey = "c",
-            Delay = TimeSpan.FromSeconds(30),
-            MaxAttempts = 1,
-        };
-        JobGraph graph = new();
-        graph.Add("a", random.Next(6));
-        graph.Add(random.Next(2) == 0 ? "b" : "c", random.Next(6), ["a"], random.Next(2) == 0 ? late : null);
-        if (withFailure)
-        {
-            graph.OnFailure(2 * random.Next(2));
+            JobOptions late = new() { ConcurrencyKey = "c", Delay = TimeSpan.FromSeconds(30) };
+            await job.CallAsync("b", plan with { Number = plan.Number - 4 }, plan.Number % 2 == 0 ? late : null);
         }
 
-        return graph;
+        job.SetResult(plan.Number);
+        if (plan.Number % 3 == 0)
+        {
+            await job.FailAsync("no", retry: true, token);
+        }
     }
 
     private static async Task<ILoomStore> UserOfQueueAsync(LoomStore store)
@@ -122,4 +114,6 @@ internal sealed class JobKeyReuseTests
         await store.Auth.EnableAsync();
         return store.As(LoomIdentity.OfUser("q"));
     }
+
+    private sealed record Plan(int Number, string Padding);
 }

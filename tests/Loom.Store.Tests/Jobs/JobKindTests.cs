@@ -26,7 +26,6 @@ internal sealed partial class JobKindTests
         LoomJobs anyKind = new(test.Store, "default");
         await old.Services.GetRequiredService<LoomJobs>().EnqueueAsync(new CreateVm("a"));
         string id = (await anyKind.EnqueueAsync(new DeleteVm("b"))).Id;
-        await anyKind.EnqueueAsync(B("no kind"));
         await test.RunJobsAsync();
         Assert.That(calls, Is.EqualTo((string[])["create a"]));
         Assert.That(
@@ -34,9 +33,9 @@ internal sealed partial class JobKindTests
             Has.Property("Attempts").Zero.And.Property("Kind").EqualTo("vm.delete")
         );
 
-        using IHost next = await StartAsync(test, loom => loom.AddJobHandler<Both>().AddJobWorker<Untyped>("default"));
+        using IHost next = await StartAsync(test, loom => loom.AddJobHandler<Both>());
         await test.RunJobsAsync();
-        Assert.That(calls, Is.EquivalentTo((string[])["create a", "delete b", "no kind"]));
+        Assert.That(calls, Is.EquivalentTo((string[])["create a", "delete b"]));
         await Task.WhenAll(old.StopAsync(), next.StopAsync());
     }
 
@@ -46,15 +45,12 @@ internal sealed partial class JobKindTests
         await using LoomTestStore test = new();
         using IHost host = await StartAsync(test, loom => loom.AddJobHandler<Creator>("vms"));
         LoomJobs vms = host.Services.GetRequiredKeyedService<LoomJobs>("vms");
-        JobGraph graph = new();
-        graph.Add("create", new CreateVm("a"));
-        graph.OnFailure(new DeleteVm("a"));
 
         Assert.That(
-            () => vms.EnqueueAsync(graph),
+            () => vms.EnqueueAsync(new DeleteVm("a")),
             Throws.ArgumentException.With.Message.Contain("no handler in the queue vms for the kind 'vm.delete'")
         );
-        Assert.That(() => vms.EnqueueAsync(new DeleteVm("a")), Throws.ArgumentException);
+        Assert.That(() => vms.EnqueueManyAsync([new DeleteVm("a")]), Throws.ArgumentException);
         Assert.That(Keys(test.Store), Is.Empty);
 
         // A host that only produces knows no kinds.
@@ -67,7 +63,7 @@ internal sealed partial class JobKindTests
     {
         await using LoomTestStore test = new();
         using IHost host = await StartAsync(test, loom =>
-            loom.AddJobHandler<Creator>("vms").AddJobWorker<Untyped>("all")
+            loom.AddJobHandler<Creator>("vms").AddJobHandler<Both>("all")
         );
 
         Assert.That(
@@ -100,20 +96,15 @@ internal sealed partial class JobKindTests
     }
 
     [Test]
-    public async Task A_handler_adds_a_step_of_an_unknown_kind_only_if_it_says_so()
+    public async Task A_child_of_a_kind_that_its_host_does_not_know_waits_for_another_host()
     {
         await using LoomTestStore test = new();
         using IHost host = await StartAsync(test, loom => loom.AddJobHandler<Planner>());
         LoomJobs jobs = host.Services.GetRequiredService<LoomJobs>();
-        await jobs.EnqueueAsync(new CreateVm("checked"), new() { Key = "a", MaxAttempts = 1 });
-        await jobs.EnqueueAsync(new CreateVm("any"), new() { Key = "b" });
+        await jobs.EnqueueAsync(new CreateVm("a"), new() { Key = "j" });
         await test.RunJobsAsync();
 
-        Assert.That(
-            (await jobs.InfoAsync("a")).Error,
-            Does.Contain("for the kind 'vm.delete'").And.Contain("AddSteps(steps, anyKind: true)")
-        );
-        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["b/:delete"]));
+        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["j", "j/:delete"]));
         await host.StopAsync();
     }
 
@@ -130,7 +121,7 @@ internal sealed partial class JobKindTests
         await Wait.UntilAsync(async () => (await jobs.ListSchedulesAsync()).Count == 2, "both are stored");
         Assert.That(
             (await jobs.ListSchedulesAsync()).Select(one => (one.Options.Kind, S(one.Payload))),
-            Has.All.EqualTo(("CreateVm", """{"NAME":"a"}"""))
+            Has.All.EqualTo(("vm.create", """{"NAME":"a"}"""))
         );
         await host.StopAsync();
     }
@@ -139,12 +130,12 @@ internal sealed partial class JobKindTests
     public async Task A_payload_is_not_read_as_another_kind()
     {
         await using RunningQueue queue = new();
-        await using JobWorker worker = queue.Jobs.OpenWorker();
+        await using ManualWorker worker = queue.Jobs.OpenManualWorker();
         await queue.Jobs.EnqueueAsync(new CreateVm("a"));
-        await using JobClaim job = await worker.NextAsync();
+        JobClaim job = await worker.NextAsync();
         Assert.That(
             job.GetPayload<DeleteVm>,
-            Throws.TypeOf<LoomException>().With.Message.Contain("is of the kind 'CreateVm'")
+            Throws.InstanceOf<LoomException>().With.Message.Contain("is of the kind 'vm.create'")
         );
     }
 
@@ -152,7 +143,7 @@ internal sealed partial class JobKindTests
     public void Two_handlers_for_one_kind_are_refused() =>
         Assert.That(
             () => new ServiceCollection().AddLoom().AddJobHandler<Creator>().AddJobHandler<Both>(),
-            Throws.InvalidOperationException.With.Message.Contain("the kind 'CreateVm' already")
+            Throws.InvalidOperationException.With.Message.Contain("the kind 'vm.create' already")
         );
 
     [Test]
@@ -215,6 +206,7 @@ internal sealed partial class JobKindTests
         return Task.CompletedTask;
     }
 
+    [JobKind("vm.create")]
     private sealed record CreateVm(string Name);
 
     [JobKind("vm.delete")]
@@ -240,18 +232,8 @@ internal sealed partial class JobKindTests
 
     private sealed class Planner : IJobHandler<CreateVm>
     {
-        public Task RunAsync(CreateVm payload, JobClaim job, CancellationToken cancellationToken)
-        {
-            JobGraph steps = new();
-            steps.Add("delete", new DeleteVm(payload.Name));
-            job.AddSteps(steps, anyKind: payload.Name == "any");
-            return Task.CompletedTask;
-        }
-    }
-
-    private sealed class Untyped(ConcurrentQueue<string> calls) : IJobHandler
-    {
-        public Task RunAsync(JobClaim job, CancellationToken cancellationToken) => Note(calls, S(job.Payload));
+        public Task RunAsync(CreateVm payload, JobClaim job, CancellationToken cancellationToken) =>
+            job.CallAsync("delete", new DeleteVm(payload.Name));
     }
 
     private sealed class Outer(ConcurrentQueue<string> calls) : IJobMiddleware

@@ -12,49 +12,52 @@ internal sealed class JobMistakeTests
     private static readonly Mail ToAnn = new("ann@example.com");
 
     [Test]
-    public async Task A_step_with_options_keeps_those_of_its_graph_that_it_does_not_set()
+    public async Task A_child_with_options_keeps_those_of_its_parent_that_it_does_not_set()
     {
-        await using LoomTestStore test = new();
-        LoomJobs jobs = new(test.Store, "q");
-        JobGraph graph = new();
-        graph.Add("a", ToAnn, options: new() { ConcurrencyKey = "ann" });
-        graph.Add("b", ToAnn, options: new() { MaxAttempts = 30, Priority = 0 });
-        await jobs.EnqueueAsync(
-            graph,
+        await using RunningQueue queue = new RunningQueue().Start();
+        queue.Handler = (job, _) =>
+            job.Id != "p"
+                ? Task.CompletedTask
+                : Task.WhenAll(
+                    job.CallAsync("a", ToAnn, new() { ConcurrencyKey = "ann" }),
+                    job.CallAsync("b", ToAnn, new() { MaxAttempts = 30, Priority = 0 })
+                );
+        await queue.Jobs.EnqueueAsync(
+            ToAnn,
             new()
             {
-                Key = "g",
+                Key = "p",
                 MaxAttempts = 2,
                 Priority = 5,
             }
         );
+        await queue.Test.RunJobsAsync();
 
+        JobInfo[] children = [await queue.Jobs.InfoAsync("p/:a"), await queue.Jobs.InfoAsync("p/:b")];
         Assert.That(
-            (await jobs.ListStepsAsync("g")).Select(step => (step.MaxAttempts, step.Priority)),
+            children.Select(child => (child.MaxAttempts, child.Priority)),
             Is.EqualTo(((int, int)[])[(2, 5), (30, 0)])
         );
     }
 
     [Test]
-    public async Task A_graph_or_a_pair_with_options_is_no_payload()
+    public async Task Text_bytes_and_a_pair_with_options_are_refused_without_a_kind()
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        JobGraph graph = new();
-        (byte[], JobOptions)[] pairs = [(B("a"), new() { Key = "a" })];
+        Func<Task>[] calls =
+        [
+            async () => await jobs.EnqueueAsync("text"),
+            async () => await jobs.EnqueueAsync(B("bytes")),
+            async () => await jobs.ScheduleAsync("s", "@daily", 1),
+            async () => await jobs.EnqueueManyAsync([(ToAnn, new JobOptions { Key = "a" })]),
+        ];
 
-        Assert.That(
-            () => jobs.ScheduleAsync("s", "@daily", graph),
-            Throws.ArgumentException.With.Message.Contain("AddSteps")
-        );
-        Assert.That(
-            () => new JobGraph().Add("inner", graph),
-            Throws.ArgumentException.With.Message.Contain("AddSteps")
-        );
-        Assert.That(
-            () => jobs.EnqueueManyAsync(pairs),
-            Throws.ArgumentException.With.Message.Contain("payload => options")
-        );
+        foreach (Func<Task> call in calls)
+        {
+            Assert.That(() => call(), Throws.ArgumentException.With.Message.Contain("A job needs a kind"));
+        }
+
         Assert.That(Keys(test.Store), Is.Empty);
     }
 
@@ -63,13 +66,16 @@ internal sealed class JobMistakeTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await using JobWorker worker = jobs.OpenWorker();
+        await using ManualWorker worker = jobs.OpenManualWorker();
         await jobs.EnqueueAsync(ToAnn, new() { Key = "j" });
         await (await worker.NextAsync()).FailAsync("no mailbox", retry: false);
 
         JobDetails dead = (await jobs.WaitAsync("j"))!;
         Assert.That(dead.GetPayload<Mail>(), Is.EqualTo(ToAnn));
-        Assert.That(dead.GetPayload<Call>, Throws.TypeOf<LoomException>().With.Message.Contain("of the kind 'Mail'"));
+        Assert.That(
+            dead.GetPayload<Call>,
+            Throws.InstanceOf<LoomException>().With.Message.Contain("of the kind 'Mail'")
+        );
         Assert.That(() => dead.GetResult<int>(), Throws.InvalidOperationException.With.Message.Contain("no mailbox"));
 
         await jobs.RetryAsync("j");
@@ -83,7 +89,7 @@ internal sealed class JobMistakeTests
     [TestCase("0 0 9 13 * FRI")]
     public void A_day_of_the_month_with_a_day_of_the_week_is_refused(string cron) =>
         Assert.That(
-            () => Timetable.Checked("s", cron, default, null, DateTimeOffset.UnixEpoch),
+            () => Timetable.Checked("s", cron, default, new() { Kind = "k" }, DateTimeOffset.UnixEpoch),
             Throws.ArgumentException.With.Message.Contain("both or either")
         );
 
@@ -92,25 +98,25 @@ internal sealed class JobMistakeTests
     [TestCase("0 9 7 1 *", 7)]
     public void One_kind_of_day_is_taken(string cron, int day) =>
         Assert.That(
-            Timetable.Checked("s", cron, default, null, DateTimeOffset.UnixEpoch).Next,
+            Timetable.Checked("s", cron, default, new() { Kind = "k" }, DateTimeOffset.UnixEpoch).Next,
             Is.EqualTo(new DateTimeOffset(1970, 1, day, 9, 0, 0, TimeSpan.Zero))
         );
 
     [Test]
     public void A_stored_schedule_with_both_days_goes_on()
     {
-        JobSchedule stored = new("s", "0 9 1-7 * 1", DateTimeOffset.UnixEpoch, default, new());
+        JobSchedule stored = new("s", "0 9 1-7 * 1", DateTimeOffset.UnixEpoch, default, new() { Kind = "k" });
         Transaction fire = Timetable.Fire(new JobKeys("q"), stored, 1, stored.Next);
         Assert.That(Timetable.Read("s", ((PutOperation)fire.Success[0]).Value)!.Next.Day, Is.EqualTo(5));
     }
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task As_many_jobs_and_steps_fit_as_the_pages_say_and_more_jobs_are_refused_with_advice()
+    public async Task As_many_jobs_fit_as_the_pages_say_and_more_jobs_are_refused_with_advice()
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "exports");
-        foreach (int count in (int[])[5000, 9000])
+        foreach (int count in (int[])[9000, 20_000])
         {
             Assert.That(
                 () => jobs.EnqueueManyAsync(Enumerable.Repeat(ToAnn, count)),
@@ -120,16 +126,9 @@ internal sealed class JobMistakeTests
 
         await jobs.EnqueueManyAsync(Enumerable.Repeat(ToAnn, 3000));
         Assert.That((await jobs.GetStatusAsync()).Waiting, Is.EqualTo(3000));
-
-        JobGraph graph = new();
-        for (int step = 0; step < 4000; step++)
-        {
-            graph.Add($"step-{step}", ToAnn);
-        }
-
-        Assert.That((await jobs.EnqueueAsync(graph)).WasAdded);
     }
 
+    [JobKind("Mail")]
     private sealed record Mail(string To);
 
     private sealed record Call(string To);

@@ -18,7 +18,7 @@ internal sealed class JobQueueTests
             await test.Store.CommitAsync(t =>
             {
                 t.When(Missing("order")).Put(B("order"), B(attempt));
-                jobs.Enqueue(t, B(attempt));
+                jobs.Enqueue(t, B(attempt), Plain);
             });
         }
 
@@ -33,22 +33,22 @@ internal sealed class JobQueueTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "mail");
         JobOptions once = new() { Key = "order/7" };
-        await using JobWorker worker = jobs.OpenWorker(new() { KeepDone = TimeSpan.FromMinutes(1) });
-        await jobs.EnqueueAsync(B("one"), once);
-        await jobs.EnqueueAsync(B("two"), once);
-        await using JobClaim job = await worker.NextAsync();
-        await jobs.EnqueueAsync(B("three"), once);
+        await using ManualWorker worker = jobs.OpenManualWorker(new() { KeepDone = TimeSpan.FromMinutes(1) });
+        await jobs.EnqueuePlainAsync(B("one"), once);
+        await jobs.EnqueuePlainAsync(B("two"), once);
+        JobClaim job = await worker.NextAsync();
+        await jobs.EnqueuePlainAsync(B("three"), once);
         Assert.That((job.Id, S(job.Payload)), Is.EqualTo(("order/7", "one")));
         await job.HeartbeatAsync(B("half"));
         await job.CompleteAsync();
 
         await test.AdvanceAsync(TimeSpan.FromSeconds(59));
-        await jobs.EnqueueAsync(B("four"), once);
+        await jobs.EnqueuePlainAsync(B("four"), once);
         Assert.That((await jobs.InfoAsync("order/7")).State, Is.EqualTo(JobState.Done));
         await test.AdvanceAsync(TimeSpan.FromSeconds(9));
         Assert.That(Keys(test.Store), Is.Empty);
-        await jobs.EnqueueAsync(B("five"), once);
-        await using JobClaim again = await worker.NextAsync();
+        await jobs.EnqueuePlainAsync(B("five"), once);
+        JobClaim again = await worker.NextAsync();
         Assert.That((S(again.Payload), again.Progress.Length, again.Info.Attempts), Is.EqualTo(("five", 0, 1)));
     }
 
@@ -57,8 +57,7 @@ internal sealed class JobQueueTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.EnqueueAsync(
-            default,
+        await jobs.EnqueuePlainAsync(
             new()
             {
                 Key = "late",
@@ -66,11 +65,11 @@ internal sealed class JobQueueTests
                 Delay = TimeSpan.FromMinutes(1),
             }
         );
-        await jobs.EnqueueAsync(default, new() { Key = "low", Priority = -1 });
-        await jobs.EnqueueAsync(default, new() { Key = "z-old" });
-        await jobs.EnqueueAsync(default, new() { Key = "a-new" });
-        await jobs.EnqueueAsync(default, new() { Key = "high", Priority = 1 });
-        await using JobWorker worker = jobs.OpenWorker();
+        await jobs.EnqueuePlainAsync(new() { Key = "low", Priority = -1 });
+        await jobs.EnqueuePlainAsync(new() { Key = "z-old" });
+        await jobs.EnqueuePlainAsync(new() { Key = "a-new" });
+        await jobs.EnqueuePlainAsync(new() { Key = "high", Priority = 1 });
+        await using ManualWorker worker = jobs.OpenManualWorker();
         foreach (string expected in (string[])["high", "z-old", "a-new", "low"])
         {
             Assert.That((await worker.NextAsync()).Id, Is.EqualTo(expected));
@@ -88,8 +87,8 @@ internal sealed class JobQueueTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await using JobWorker worker = jobs.OpenWorker(new() { MaxRetryDelay = TimeSpan.FromSeconds(3) });
-        string id = (await jobs.EnqueueAsync(B("p"), new() { MaxAttempts = 4 })).Id;
+        await using ManualWorker worker = jobs.OpenManualWorker(new() { MaxRetryDelay = TimeSpan.FromSeconds(3) });
+        string id = (await jobs.EnqueuePlainAsync(B("p"), new() { MaxAttempts = 4 })).Id;
         foreach (int seconds in (int[])[1, 2, 3])
         {
             await (await worker.NextAsync()).FailAsync("no");
@@ -115,24 +114,26 @@ internal sealed class JobQueueTests
         Assert.That(await jobs.RemoveAsync(id), Is.False, "it runs");
         await revived.FailAsync("hopeless", retry: false);
         Assert.That(await jobs.RemoveAsync(id));
-        Assert.That(Keys(test.Store).Where(key => !key.Contains("/timer/", StringComparison.Ordinal)), Is.Empty);
+        Assert.That(Keys(test.Store), Is.Empty);
     }
 
     [Test]
-    public async Task Cancelling_a_running_job_tells_its_worker_and_fences_its_writes()
+    public async Task Cancelling_a_running_job_tells_its_worker_and_refuses_its_completion()
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await using JobWorker worker = jobs.OpenWorker();
-        string id = (await jobs.EnqueueAsync(default)).Id;
-        await using JobClaim job = await worker.NextAsync();
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        string id = (await jobs.EnqueuePlainAsync()).Id;
+        JobClaim job = await worker.NextAsync();
         Assert.That(await jobs.CancelAsync(id));
-        await CancelledAsync(job.Lost);
+        await CancelledAsync(job.Held.Token);
         Assert.That(
             async () => await job.CompleteAsync(t => t.Put(B("result"), B("x"))),
             Throws.TypeOf<FenceLostException>()
         );
         Assert.That(test.Store.Get(B("result")), Is.Null);
+        await job.Held.DisposeAsync();
+        Assert.That(async () => await job.Fenced.PutAsync("late", 1), Throws.TypeOf<FenceLostException>());
         Assert.That((await jobs.InfoAsync(id)).State, Is.EqualTo(JobState.Cancelled));
         Assert.That(await jobs.CancelAsync(id), Is.False);
         Assert.That(await jobs.CancelAsync("unknown"), Is.False);
@@ -143,9 +144,9 @@ internal sealed class JobQueueTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await using JobWorker worker = jobs.OpenWorker();
-        string id = (await jobs.EnqueueAsync(default)).Id;
-        await using JobClaim job = await worker.NextAsync();
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        string id = (await jobs.EnqueuePlainAsync()).Id;
+        JobClaim job = await worker.NextAsync();
         Assert.That((await job.HeartbeatAsync(B("1"), t => t.When(Exists("a")))).Succeeded, Is.False);
         Assert.That((await job.CompleteAsync(t => t.When(Exists("a")))).Succeeded, Is.False);
         Assert.That((job.Progress.Length, (await jobs.InfoAsync(id)).State), Is.EqualTo((0, JobState.Running)));
@@ -154,7 +155,11 @@ internal sealed class JobQueueTests
         Assert.That(done.Results.Single(), Is.TypeOf<PutResult>(), "only the caller's own operations answer");
         Assert.That(async () => await job.FailAsync("late"), Throws.InvalidOperationException);
         await worker.NothingIsDueAsync(jobs);
-        Assert.That(job.Lost.IsCancellationRequested, Is.False, "a handler may go on after it has completed its job");
+        Assert.That(
+            job.Held.Token.IsCancellationRequested,
+            Is.False,
+            "a handler may go on after it has completed its job"
+        );
     }
 
     [Test]
@@ -162,18 +167,18 @@ internal sealed class JobQueueTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await new LoomJobs(test.Store, "q-2").EnqueueAsync(default);
+        await new LoomJobs(test.Store, "q-2").EnqueuePlainAsync();
         await test.Store.PutAsync(B("loom/jobs/stray"), default);
         foreach (int[] some in Enumerable.Range(0, 1_100).Chunk(100))
         {
             await test.Store.CommitAsync(t =>
                 Array.ForEach(some, i =>
-                    jobs.Enqueue(t, default, new() { Key = $"{i:D4}", Priority = i == 700 ? 1 : 0 })
+                    jobs.Enqueue(t, i, Plain with { Key = $"{i:D4}", Priority = i == 700 ? 1 : 0 })
                 )
             );
         }
 
-        await using JobWorker worker = jobs.OpenWorker();
+        await using ManualWorker worker = jobs.OpenManualWorker();
         await worker.NextAsync();
         await (await worker.NextAsync()).CompleteAsync();
         Assert.That(await jobs.IdsAsync(), Has.Length.EqualTo(1_100).And.Unique);
@@ -190,10 +195,11 @@ internal sealed class JobQueueTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await test.Store.PutAsync(B("loom/jobs/q/live/job/x"), B(value));
+        await test.Store.PutAsync(jobs.Keys.Ready["x"], B(value));
         await test.Store.PutAsync(B("loom/jobs/q/live/schedule/x"), B(value));
-        await using JobWorker worker = jobs.OpenWorker();
+        await using ManualWorker worker = jobs.OpenManualWorker();
         await worker.NothingIsDueAsync(jobs);
+        await test.AdvanceAsync(TimeSpan.Zero);
         Assert.That(
             await jobs.InfoAsync("x"),
             Has.Property("State").EqualTo(JobState.Dead).And.Property("Error").Contains("cannot be read")
@@ -206,7 +212,7 @@ internal sealed class JobQueueTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
         Assert.That(() => new LoomJobs(test.Store, "a/b"), Throws.ArgumentException);
-        Assert.That(() => jobs.OpenWorker(new() { Concurrency = 0 }), Throws.InstanceOf<ArgumentException>());
+        Assert.That(() => jobs.OpenManualWorker(new() { Concurrency = 0 }), Throws.InstanceOf<ArgumentException>());
         foreach (
             JobOptions bad in (JobOptions[])
                 [
@@ -215,19 +221,23 @@ internal sealed class JobQueueTests
                     new() { Delay = TimeSpan.MaxValue },
                     new() { Delay = TimeSpan.FromSeconds(-1) },
                     new() { MaxAttempts = 0 },
+                    new() { Key = "a/:b" },
+                    new() { Replace = true },
+                    new() { ConcurrencyLimit = 2 },
+                    new() { Deadline = TimeSpan.Zero },
                 ]
         )
         {
-            Assert.That(async () => await jobs.EnqueueAsync(default, bad), Throws.InstanceOf<ArgumentException>());
+            Assert.That(async () => await jobs.EnqueuePlainAsync(bad), Throws.InstanceOf<ArgumentException>());
         }
 
         foreach (string cron in (string[])["", "often", "61 * * * *", "0 0 30 2 *", "H * * * *"])
         {
-            Assert.That(async () => await jobs.ScheduleAsync("s", cron), Throws.ArgumentException, cron);
+            Assert.That(async () => await jobs.ScheduleAsync("s", cron, new Tick()), Throws.ArgumentException, cron);
         }
 
         Assert.That(
-            async () => await jobs.ScheduleAsync("s", "@daily", options: new() { TimeZone = "Mars/Olympus" }),
+            async () => await jobs.ScheduleAsync("s", "@daily", new Tick(), new() { TimeZone = "Mars/Olympus" }),
             Throws.ArgumentException.With.Message.Contains("time zone")
         );
         Assert.That(Keys(test.Store), Is.Empty);

@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store.Jobs;
 using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -17,38 +16,42 @@ internal sealed class JobQuotaTests
         await using LoomTestStore test = new(new LoomOptions { QuotaBytes = 300_000 });
         LoomJobs jobs = new(test.Store, "q");
         LoomJobs next = new(test.Store, "next");
-        int count = await FillAsync(async i => await jobs.EnqueueAsync(new byte[payloadBytes], new() { Key = $"{i}" }));
+        int count = await FillAsync(async i =>
+            await jobs.EnqueuePlainAsync(new byte[payloadBytes], new() { Key = $"{i}" })
+        );
 
         Assert.That(await jobs.CancelAsync("1"));
         await test.Store.PutAsync("other data", 1);
-        await using JobWorker worker = jobs.OpenWorker();
+        await using ManualWorker worker = jobs.OpenManualWorker();
         for (int done = 1; done < count; done++)
         {
-            await using JobClaim job = await worker.NextAsync();
+            JobClaim job = await worker.NextAsync();
             await (
-                done == 1 ? job.CompleteAsync(t => next.Enqueue(t, job.Payload)).AsTask() : job.CompleteAsync().AsTask()
+                done == 1
+                    ? job.CompleteAsync(t => next.Enqueue(t, job.Payload, Plain)).AsTask()
+                    : job.CompleteAsync().AsTask()
             );
         }
 
         Assert.That(await jobs.IdsAsync(JobState.Done), Has.Length.EqualTo(count - 1));
-        await jobs.EnqueueAsync(new byte[payloadBytes]);
+        await jobs.EnqueuePlainAsync(new byte[payloadBytes]);
     }
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_backlog_of_parked_jobs_or_graphs_at_the_quota_drains([Values(0, 1, 5)] int steps)
+    public async Task A_backlog_of_parked_jobs_at_the_quota_drains_with_their_steps([Values(0, 1, 5)] int steps)
     {
         await using RunningQueue queue = new(new LoomOptions { QuotaBytes = 300_000 });
         JobOptions later = new() { Delay = TimeSpan.FromMinutes(5) };
-        JobGraph graph = new();
-        for (int i = 0; i < steps; i++)
+        int ran = 0;
+        queue.Handler = async (job, _) =>
         {
-            graph.Add($"{i}", i, after: i == 0 ? [] : [$"{i - 1}"]);
-        }
-
-        int count = await FillAsync(async _ =>
-            await (steps == 0 ? queue.Jobs.EnqueueAsync(0, later) : queue.Jobs.EnqueueAsync(graph, later))
-        );
+            for (int i = 0; i < steps; i++)
+            {
+                await job.StepAsync($"{i}", _ => Task.FromResult(Interlocked.Increment(ref ran)));
+            }
+        };
+        int count = await FillAsync(async _ => await queue.Jobs.EnqueuePlainAsync(later));
 
         // What is done may fill the quota for a while, so the clock must move.
         queue.Start(configure: options => options.KeepDone = TimeSpan.FromMinutes(1));
@@ -60,16 +63,16 @@ internal sealed class JobQuotaTests
             },
             "the backlog has drained"
         );
-        Assert.That(queue.Begun, Has.Length.AtLeast(count * Math.Max(1, steps)));
+        Assert.That((queue.Begun.Distinct().Count(), ran), Is.EqualTo((count, count * steps)));
     }
 
     [Test]
     public async Task Jobs_expire_while_the_store_refuses_all_puts()
     {
         await using RunningQueue queue = new();
-        await using JobWorker worker = queue.Jobs.OpenWorker(new() { KeepDead = TimeSpan.FromMinutes(10) });
-        await queue.Jobs.EnqueueAsync(1, new() { Key = "parked", Delay = TimeSpan.FromMinutes(5) });
-        await queue.Jobs.EnqueueAsync(2, new() { Key = "cancelled" });
+        await using ManualWorker worker = queue.Jobs.OpenManualWorker(new() { KeepDead = TimeSpan.FromMinutes(10) });
+        await queue.Jobs.EnqueuePlainAsync(1, new() { Key = "parked", Delay = TimeSpan.FromMinutes(5) });
+        await queue.Jobs.EnqueuePlainAsync(2, new() { Key = "cancelled" });
         await queue.Jobs.CancelAsync("cancelled");
         await queue.Test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
 
@@ -78,30 +81,18 @@ internal sealed class JobQuotaTests
     }
 
     [Test]
-    public async Task A_graph_whose_steps_are_done_expires_although_its_end_cannot_be_written()
+    public async Task A_job_that_is_done_expires_with_its_steps_while_the_store_refuses_all_puts()
     {
-        await using RunningQueue queue = new();
-        JobGraph graph = new();
-        graph.Add("only", 1);
-        graph.OnFailure(0);
-        await queue.Jobs.EnqueueAsync(graph, new() { Key = "g" });
-        await queue.Jobs.EnqueueAsync(graph, new() { Key = "open" });
-        await using (JobWorker first = queue.Jobs.OpenWorker())
-        {
-            await queue.Test.RunJobsAsync();
-        }
-
-        // No worker may move the graph on before the alarm, so the test ends the step by itself.
-        (StoredJob? step, _, _) = await queue.Jobs.Reads.JobAsync("g/:only", [], CancellationToken.None);
-        JobRecord done = step!.Record.Ended(JobState.Done, queue.Test.Store.Time.GetUtcNow());
-        await queue.Test.Store.TransactAsync(
-            JobMoves.When(step, JobWrites.FinishStep(queue.Jobs.Keys, step.Id, done, default))
+        await using RunningQueue queue = new RunningQueue().Start(configure: options =>
+            options.KeepDone = TimeSpan.FromMinutes(1)
         );
+        queue.Handler = (job, _) => job.StepAsync("only", _ => Task.FromResult(1));
+        await queue.Jobs.EnqueuePlainAsync();
+        await queue.Test.RunJobsAsync();
         await queue.Test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
 
-        await using JobWorker worker = queue.Jobs.OpenWorker(new() { KeepDone = TimeSpan.FromMinutes(1) });
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(3));
-        Assert.That(await queue.Jobs.IdsAsync(), Is.EquivalentTo((string[])["open", "open/:only", "open/:on-failure"]));
+        Assert.That(Keys(queue.Test.Store), Is.Empty);
     }
 
     [Test]
@@ -109,7 +100,7 @@ internal sealed class JobQuotaTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.EnqueueAsync(B("payload"), new() { Key = "k" });
+        await jobs.EnqueuePlainAsync(B("payload"), new() { Key = "k" });
         await test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
 
         Assert.That(await jobs.CancelAsync("k"));

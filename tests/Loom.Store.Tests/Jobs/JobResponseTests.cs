@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Hosting;
+using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -19,12 +20,12 @@ internal sealed class JobResponseTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         LoomJobs jobs = new(store, "q");
-        await using JobWorker worker = jobs.OpenWorker(Patient);
+        await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
-        string id = (await jobs.EnqueueAsync(B("p"))).Id;
+        string id = (await jobs.EnqueuePlainAsync(B("p"))).Id;
         node.Deduplicates = deduplicated;
         node.LostResponse = deduplicated ? null : Once();
-        await using JobClaim job = await worker.NextAsync();
+        JobClaim job = await worker.NextAsync();
         node.Deduplicates = false;
         Assert.That((job.Id, S(job.Payload), (await jobs.InfoAsync(id)).Attempts), Is.EqualTo((id, "p", 1)));
         await job.CompleteAsync();
@@ -35,15 +36,15 @@ internal sealed class JobResponseTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         LoomJobs jobs = new(store, "q");
-        await using JobWorker worker = jobs.OpenWorker(Patient);
+        await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
-        await jobs.EnqueueAsync(default);
-        await using JobClaim job = await worker.NextAsync();
+        await jobs.EnqueuePlainAsync();
+        JobClaim job = await worker.NextAsync();
         Func<RaftException?> lose = Once();
         (node.LostResponse, node.Fault) = wasApplied
             ? (lose, null)
             : ((Func<RaftException?>?)null, (Func<bool, RaftException?>?)(_ => lose()));
-        TransactionResult result = await job.CompleteAsync(t => t.Put(B("result"), default), job.Lost);
+        TransactionResult result = await job.CompleteAsync(t => t.Put(B("result"), default), job.Held.Token);
         Assert.That(result.Succeeded);
         Assert.That(
             store.Get(B("result")),
@@ -56,13 +57,27 @@ internal sealed class JobResponseTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         LoomJobs jobs = new(store, "q");
-        await using JobWorker worker = jobs.OpenWorker(Patient);
+        await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
-        string id = (await jobs.EnqueueAsync(default)).Id;
-        await using JobClaim job = await worker.NextAsync();
+        string id = (await jobs.EnqueuePlainAsync()).Id;
+        JobClaim job = await worker.NextAsync();
         await jobs.CancelAsync(id);
         node.LostResponse = Once();
         Assert.That(async () => await job.CompleteAsync(), Throws.TypeOf<FenceLostException>());
+    }
+
+    [Test]
+    public async Task The_first_completion_outlasts_a_refusal_of_the_lease_that_keeps_its_job()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LoomJobs jobs = new(store, "q");
+        await using ManualWorker worker = jobs.OpenManualWorker(Patient);
+        await jobs.EnqueuePlainAsync();
+        JobClaim job = await worker.NextAsync();
+        Func<RaftException?> lose = Once();
+        node.Fault = isWrite => isWrite ? lose() : null;
+        await job.CompleteAsync();
+        Assert.That((await jobs.InfoAsync(job.Id)).State, Is.EqualTo(JobState.Done));
     }
 
     [Test]
@@ -70,7 +85,7 @@ internal sealed class JobResponseTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomJobs jobs = new(store, "q");
-        await using JobWorker worker = jobs.OpenWorker(Patient);
+        await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
         foreach (long lease in (await store.Leases.ListAsync()).Ids)
         {
@@ -81,65 +96,52 @@ internal sealed class JobResponseTests
     }
 
     [Test]
-    public async Task A_job_is_given_back_on_a_store_without_space()
+    public async Task A_job_that_a_full_store_does_not_take_back_returns_when_there_is_space()
     {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        LoomJobs jobs = new(store, "q");
-        await using JobWorker worker = jobs.OpenWorker(Patient);
-        string first = (await jobs.EnqueueAsync(default)).Id;
-        string second = (await jobs.EnqueueAsync(default)).Id;
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await using ManualWorker worker = jobs.OpenManualWorker(Patient);
+        string first = (await jobs.EnqueuePlainAsync()).Id;
+        string second = (await jobs.EnqueuePlainAsync()).Id;
         JobClaim given = await worker.NextAsync();
-        await using JobClaim kept = await worker.NextAsync();
-        await store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, store.Status.Raft.MemberId);
-        await given.DisposeAsync();
-        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])[first]));
+        JobClaim kept = await worker.NextAsync();
+        await test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+        await given.Held.DisposeAsync();
+        await test.AdvanceAsync(TimeSpan.FromMinutes(1));
+
+        await test.Store.Maintenance.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+        await test.AdvanceAsync(TimeSpan.FromSeconds(10));
+        Assert.That(
+            await jobs.InfoAsync(first),
+            Has.Property("State").EqualTo(JobState.Waiting).And.Property("Attempts").Zero
+        );
         Assert.That(await jobs.IdsAsync(JobState.Running), Is.EqualTo((string[])[second]));
-        Assert.That(kept.Lost.IsCancellationRequested, Is.False);
+        Assert.That(kept.Held.Token.IsCancellationRequested, Is.False);
     }
 
-    /// <summary>J3. The worker's other job shows that the lease was given up: nothing else cancels its token.</summary>
     [Test]
-    public async Task A_worker_that_can_neither_find_a_claim_nor_give_it_back_gives_up_its_lease(
-        [Values] bool atTheClaim
-    )
+    [Category(Tier.Slow)]
+    public async Task A_claim_that_could_not_be_given_back_returns_later_and_the_other_jobs_of_its_worker_go_on()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         LoomJobs jobs = new(store, "q");
-        await using JobWorker worker = jobs.OpenWorker(Patient);
-        await jobs.EnqueueAsync(default);
-        await using JobClaim other = await worker.NextAsync();
-        string id = (await jobs.EnqueueAsync(default)).Id;
-        Func<bool, RaftException?> refuse = _ => new RaftException(RaftErrorCode.Stopped, "refused");
-        Task<JobClaim>? waiting = null;
-        if (atTheClaim)
-        {
-            node.LostResponse = () =>
-            {
-                node.Fault = refuse;
-                return Once()();
-            };
-            waiting = worker.NextAsync();
-        }
-        else
-        {
-            JobClaim job = await worker.NextAsync();
-            node.Fault = refuse;
-            await job.DisposeAsync();
-        }
-
-        await CancelledAsync(other.Lost);
-        (node.Fault, node.LostResponse) = (null, null);
+        await using ManualWorker worker = jobs.OpenManualWorker(Patient);
+        await jobs.EnqueuePlainAsync();
+        JobClaim other = await worker.NextAsync();
+        string id = (await jobs.EnqueuePlainAsync()).Id;
+        JobClaim job = await worker.NextAsync();
+        node.Fault = isWrite => isWrite ? new RaftException(RaftErrorCode.Stopped, "refused") : null;
+        await job.Held.DisposeAsync();
         Assert.That(
             (await jobs.InfoAsync(id)).State,
             Is.EqualTo(JobState.Running),
             "the claim stands without a holder"
         );
-        await jobs.EnqueueAsync(default);
-        await (waiting ?? worker.NextAsync());
-        await Wait.UntilAsync(
-            async () => (await jobs.IdsAsync(JobState.Running)).Length == 1,
-            "the old lease is revoked"
-        );
+
+        node.Fault = null;
+        JobClaim again = await worker.NextAsync();
+        Assert.That((again.Id, again.Info.Attempts), Is.EqualTo((id, 1)));
+        await other.CompleteAsync();
     }
 
     [Test]

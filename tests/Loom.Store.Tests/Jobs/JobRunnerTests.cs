@@ -40,7 +40,7 @@ internal sealed class JobRunnerTests
         int refusals = 0;
         node.Fault = isWrite =>
             isWrite && Interlocked.Decrement(ref refusals) >= 0 ? new(RaftErrorCode.Overloaded, "busy") : null;
-        string first = (await jobs.EnqueueAsync(default)).Id;
+        string first = (await jobs.EnqueuePlainAsync()).Id;
         Task running = jobs.RunAsync(
             (job, token) =>
             {
@@ -86,9 +86,9 @@ internal sealed class JobRunnerTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomJobs jobs = new(store, "q");
-        await using JobWorker worker = jobs.OpenWorker(new() { TimeToLive = TimeSpan.FromHours(1) });
-        string id = (await jobs.EnqueueAsync(default)).Id;
-        await using JobClaim job = await worker.NextAsync();
+        await using ManualWorker worker = jobs.OpenManualWorker(new() { TimeToLive = TimeSpan.FromHours(1) });
+        string id = (await jobs.EnqueuePlainAsync()).Id;
+        JobClaim job = await worker.NextAsync();
         await job.FailAsync(new string('x', 1999) + "\U0001F600", retry: false);
         Assert.That((await jobs.InfoAsync(id)).Error, Does.StartWith("xxx"));
     }

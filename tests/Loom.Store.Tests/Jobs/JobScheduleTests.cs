@@ -15,7 +15,7 @@ internal sealed class JobScheduleTests
         await using RunningQueue queue = new RunningQueue().Start(2, options =>
             options.KeepDone = TimeSpan.FromDays(2)
         );
-        await queue.Jobs.ScheduleAsync("s", "@hourly");
+        await queue.Jobs.ScheduleAsync("s", "@hourly", new Tick());
         await (
             waitsForHandlers
                 ? queue.Test.RunJobsAsync(TimeSpan.FromDays(1))
@@ -29,8 +29,8 @@ internal sealed class JobScheduleTests
     public async Task A_next_time_that_lies_too_far_ahead_is_pulled_back_and_a_right_one_stays()
     {
         await using RunningQueue queue = new RunningQueue().Start(2);
-        JobSchedule yearly = await queue.Jobs.ScheduleAsync("yearly", "@yearly");
-        JobSchedule hourly = await queue.Jobs.ScheduleAsync("s", "@hourly");
+        JobSchedule yearly = await queue.Jobs.ScheduleAsync("yearly", "@yearly", new Tick());
+        JobSchedule hourly = await queue.Jobs.ScheduleAsync("s", "@hourly", new Tick());
         await queue.Test.Store.PutAsync(
             queue.Jobs.Keys.Schedule["s"],
             Store.Jobs.Timetable.ToBytes(hourly with { Next = hourly.Next.AddYears(1) })
@@ -57,12 +57,12 @@ internal sealed class JobScheduleTests
         await using RunningQueue queue = new();
         for (int i = 0; i < 100; i++)
         {
-            await queue.Jobs.ScheduleAsync($"s{i}", "@hourly");
+            await queue.Jobs.ScheduleAsync($"s{i}", "@hourly", new Tick());
         }
 
-        await using JobWorker worker = queue.Jobs.OpenWorker();
+        await using ManualWorker worker = queue.Jobs.OpenManualWorker();
         await queue.Test.AdvanceAsync(TimeSpan.FromHours(1));
-        IReadOnlyList<KeyValue> fired = queue.Test.Store.Range(new(queue.Jobs.Keys.Open.All)).Pairs;
+        IReadOnlyList<KeyValue> fired = queue.Test.Store.Range(new(queue.Jobs.Keys.Ready.All)).Pairs;
         Assert.That(fired.CountBy(job => job.CreateRevision).Select(entry => entry.Value), Is.EqualTo([100]));
     }
 
@@ -72,9 +72,46 @@ internal sealed class JobScheduleTests
         await using RunningQueue queue = new RunningQueue().Start();
         queue.Handler = (job, token) =>
             queue.Begun.Length == 1 ? job.PostponeAsync(TimeSpan.FromMinutes(150), token).AsTask() : Task.CompletedTask;
-        await queue.Jobs.ScheduleAsync("s", "@hourly", options: new() { SkipIfRunning = true });
+        await queue.Jobs.ScheduleAsync("s", "@hourly", new Tick(), new() { SkipIfRunning = true });
         await queue.Test.RunJobsAsync(TimeSpan.FromHours(5));
         Assert.That(queue.Begun.Select(id => id[13..15]), Is.EqualTo((string[])["01", "01", "04", "05"]));
+    }
+
+    [TestCase(JobCatchUp.Once, 1)]
+    [TestCase(JobCatchUp.Each, 10)]
+    public async Task A_schedule_in_a_paused_queue_enqueues_nothing_and_catches_up_as_it_is_told(
+        JobCatchUp catchUp,
+        int runs
+    )
+    {
+        await using RunningQueue queue = new RunningQueue().Start(2);
+        await queue.Jobs.ScheduleAsync("s", "@hourly", new Tick(), new() { CatchUp = catchUp });
+        await queue.Jobs.PauseAsync();
+        await queue.Test.RunJobsAsync(TimeSpan.FromHours(10.5));
+        Assert.That(await queue.Jobs.IdsAsync(), Is.Empty);
+
+        await queue.Jobs.ResumeAsync();
+        await queue.Test.RunJobsAsync();
+        Assert.That(queue.Begun, Has.Length.EqualTo(runs));
+    }
+
+    [Test]
+    public async Task A_paused_schedule_leaves_its_times_out_stays_paused_through_a_change_and_holds_up_no_other()
+    {
+        await using RunningQueue queue = new RunningQueue().Start();
+        await queue.Jobs.ScheduleAsync("a", "@hourly", new Tick());
+        await queue.Jobs.ScheduleAsync("b", "@hourly", new Tick());
+        Assert.That(await queue.Jobs.SetSchedulePausedAsync("a", isPaused: true));
+        Assert.That(await queue.Jobs.SetSchedulePausedAsync("unknown", isPaused: true), Is.False);
+        Assert.That((await queue.Jobs.ScheduleAsync("a", "@hourly", new Tick(), new() { Priority = 1 })).IsPaused);
+        await queue.Test.RunJobsAsync(TimeSpan.FromHours(2.5));
+
+        await queue.Jobs.SetSchedulePausedAsync("a", isPaused: false);
+        await queue.Test.RunJobsAsync(TimeSpan.FromHours(1));
+        Assert.That(
+            queue.Begun.Select(id => id[0] + id[13..15]),
+            Is.EquivalentTo((string[])["b01", "b02", "a03", "b03"])
+        );
     }
 
     [Test]
@@ -82,14 +119,14 @@ internal sealed class JobScheduleTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await using JobWorker one = jobs.OpenWorker(),
-            two = jobs.OpenWorker(),
-            three = jobs.OpenWorker();
-        await jobs.ScheduleAsync("tick", "*/10 * * * * *", B("p"), new() { Priority = 3 });
+        await using ManualWorker one = jobs.OpenManualWorker(),
+            two = jobs.OpenManualWorker(),
+            three = jobs.OpenManualWorker();
+        await jobs.ScheduleAsync("tick", "*/10 * * * * *", B("p"), new() { Priority = 3, Kind = "tick" });
         foreach (int second in (int[])[10, 20, 30])
         {
             await test.AdvanceAsync(TimeSpan.FromSeconds(10));
-            await using JobClaim job = await one.NextAsync();
+            JobClaim job = await one.NextAsync();
             Assert.That(
                 (job.Id, S(job.Payload), job.Info.Priority),
                 Is.EqualTo(($"tick@2000-01-01T00:00:{second}Z", "p", 3))
@@ -115,13 +152,13 @@ internal sealed class JobScheduleTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.ScheduleAsync("report", "@hourly", options: new() { CatchUp = catchUp });
+        await jobs.ScheduleAsync("report", "@hourly", new Tick(), new() { CatchUp = catchUp });
         await test.AdvanceAsync(TimeSpan.FromHours(3.5));
         Revision before = test.Store.Status.Revision;
-        await jobs.ScheduleAsync("report", "@hourly", options: new() { CatchUp = catchUp });
+        await jobs.ScheduleAsync("report", "@hourly", new Tick(), new() { CatchUp = catchUp });
         Assert.That(test.Store.Status.Revision, Is.EqualTo(before), "the same schedule writes nothing");
 
-        await using JobWorker worker = jobs.OpenWorker();
+        await using ManualWorker worker = jobs.OpenManualWorker();
         await Wait.UntilAsync(async () => (await jobs.ListSchedulesAsync())[0].Next.Hour == 4, "it has caught up");
         Assert.That(
             await jobs.IdsAsync(),
@@ -134,10 +171,10 @@ internal sealed class JobScheduleTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.ScheduleAsync("s", "0 5 * * *");
-        Assert.That((await jobs.ScheduleAsync("s", "0 1 * * *")).Next.Hour, Is.EqualTo(1));
+        await jobs.ScheduleAsync("s", "0 5 * * *", new Tick());
+        Assert.That((await jobs.ScheduleAsync("s", "0 1 * * *", new Tick())).Next.Hour, Is.EqualTo(1));
         await test.AdvanceAsync(TimeSpan.FromHours(2));
-        Assert.That((await jobs.ScheduleAsync("s", "0 9 * * *")).Next.Hour, Is.EqualTo(1));
+        Assert.That((await jobs.ScheduleAsync("s", "0 9 * * *", new Tick())).Next.Hour, Is.EqualTo(1));
     }
 
     [Test]
@@ -150,15 +187,15 @@ internal sealed class JobScheduleTests
 
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.ScheduleAsync("a", "0 2 * * *", options: new() { TimeZone = "Europe/Berlin" });
-        await jobs.ScheduleAsync("b", "0 2 * * *", options: new() { TimeZone = "Europe/Berlin" });
+        await jobs.ScheduleAsync("a", "0 2 * * *", new Tick(), new() { TimeZone = "Europe/Berlin" });
+        await jobs.ScheduleAsync("b", "0 2 * * *", new Tick(), new() { TimeZone = "Europe/Berlin" });
         byte[] key = B("loom/jobs/q/live/schedule/a");
         await test.Store.PutAsync(
             key,
             B(S(test.Store.Get(key)!.Value).Replace("Berlin", "Atlantis", StringComparison.Ordinal))
         );
         await test.AdvanceAsync(TimeSpan.FromHours(1));
-        await using JobWorker worker = jobs.OpenWorker();
+        await using ManualWorker worker = jobs.OpenManualWorker();
         Assert.That((await worker.NextAsync()).Id, Is.EqualTo("b@2000-01-01T01:00:00Z"));
     }
 }

@@ -14,28 +14,29 @@ internal sealed class JobSurvivalTests
     private static readonly TimeSpan LeaseEnds = TimeSpan.FromSeconds(15);
 
     [Test]
-    public async Task The_key_of_a_dead_or_cancelled_job_takes_a_new_job(
+    public async Task A_job_replaces_a_dead_or_cancelled_one_and_inherits_nothing(
         [Values] bool dies,
         [Values] bool isInTransaction
     )
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        JobOptions keyed = new() { Key = "k" };
-        await using JobWorker worker = jobs.OpenWorker();
-        await jobs.EnqueueAsync(B("old"), keyed);
-        await using JobClaim old = await worker.NextAsync();
+        JobOptions keyed = Plain with { Key = "k", Replace = true };
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        await jobs.EnqueuePlainAsync(B("old"), keyed);
+        JobClaim old = await worker.NextAsync();
         await old.HeartbeatAsync(B("half"));
         await (dies ? old.FailAsync("no", retry: false).AsTask() : jobs.CancelAsync("k").AsTask());
+        await old.Held.DisposeAsync();
 
         await (
             isInTransaction
-                ? test.Store.CommitAsync(t => jobs.Enqueue(t, default, keyed)).AsTask()
-                : (Task)jobs.EnqueueAsync(default, keyed).AsTask()
+                ? test.Store.CommitAsync(t => jobs.Enqueue(t, B(""), keyed)).AsTask()
+                : (Task)jobs.EnqueuePlainAsync(keyed).AsTask()
         );
 
         Assert.That(await jobs.IdsAsync(), Is.EqualTo(await jobs.IdsAsync(JobState.Waiting)).And.Length.EqualTo(1));
-        await using JobClaim job = await worker.NextAsync();
+        JobClaim job = await worker.NextAsync();
         Assert.That((job.Payload.Length, job.Progress.Length, job.Info.Attempts), Is.EqualTo((0, 0, 1)));
         Assert.That(async () => await old.Fenced.PutAsync("late", 1), Throws.TypeOf<FenceLostException>());
     }
@@ -47,8 +48,8 @@ internal sealed class JobSurvivalTests
         node.Deduplicates = deduplicates;
         LoomJobs jobs = new(store, "q");
         JobOptions keyed = new() { Key = "k" };
-        EnqueueResult first = await jobs.EnqueueAsync(1, keyed);
-        EnqueueResult second = await jobs.EnqueueAsync(2, keyed);
+        EnqueueResult first = await jobs.EnqueuePlainAsync(1, keyed);
+        EnqueueResult second = await jobs.EnqueuePlainAsync(2, keyed);
         Assert.That((first.Id, first.WasAdded, second.Id, second.WasAdded), Is.EqualTo(("k", true, "k", false)));
     }
 
@@ -58,8 +59,8 @@ internal sealed class JobSurvivalTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
         using CancellationTokenSource stop = new();
-        await jobs.EnqueueAsync(default, new() { Key = "first" });
-        await jobs.EnqueueAsync(default, new() { Key = "second" });
+        await jobs.EnqueuePlainAsync(new() { Key = "first" });
+        await jobs.EnqueuePlainAsync(new() { Key = "second" });
         await jobs.RunAsync(
                 async (_, token) =>
                 {
@@ -81,14 +82,16 @@ internal sealed class JobSurvivalTests
     {
         await using LoomTestStore test = new();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddLoom(_ => { }).AddJobWorker<Stubborn>("q", options => options.DrainTimeout = TimeSpan.Zero);
+        builder
+            .Services.AddLoom(_ => { })
+            .AddJobHandler<Stubborn>("q", options => options.DrainTimeout = TimeSpan.Zero);
         builder.Services.UseLoomTestStore(test);
         TaskCompletionSource began = new();
         builder.Services.AddSingleton(began);
         using IHost host = builder.Build();
         await host.StartAsync();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.EnqueueAsync(default, new() { Key = way, MaxAttempts = 1 });
+        await jobs.EnqueueAsync(new Tick(), new() { Key = way, MaxAttempts = 1 });
         await began.Task.WaitAsync(Limit);
 
         if (way == "fails early")
@@ -114,7 +117,7 @@ internal sealed class JobSurvivalTests
         LoomJobs jobs = new(test.Store, "q");
         for (int i = 0; i < 6; i++)
         {
-            await jobs.EnqueueAsync(default, new() { Key = i == 2 ? "killer" : $"{i}" });
+            await jobs.EnqueuePlainAsync(new() { Key = i == 2 ? "killer" : $"{i}" });
         }
 
         List<int> victims = [];
@@ -185,11 +188,11 @@ internal sealed class JobSurvivalTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.EnqueueAsync(default, new() { Key = "suspect" });
+        await jobs.EnqueuePlainAsync(new() { Key = "suspect" });
         for (int death = 0; death < 2; death++)
         {
             LoomTestProcess victim = test.StartProcess();
-            await using JobWorker doomed = new LoomJobs(victim.Store, "q").OpenWorker();
+            await using ManualWorker doomed = new LoomJobs(victim.Store, "q").OpenManualWorker();
             await doomed.NextAsync();
             victim.Kill();
             await test.AdvanceAsync(LeaseEnds);
@@ -197,7 +200,7 @@ internal sealed class JobSurvivalTests
 
         using CancellationTokenSource stop = new();
         TaskCompletionSource released = new();
-        await jobs.EnqueueAsync(default, new() { Key = "long" });
+        await jobs.EnqueuePlainAsync(new() { Key = "long" });
         Task running = jobs.RunAsync(
             (job, _) => job.Id == "long" ? released.Task : Task.CompletedTask,
             null,
@@ -209,7 +212,7 @@ internal sealed class JobSurvivalTests
             "a takeover"
         );
         await test.AdvanceAsync(TimeSpan.FromSeconds(31));
-        await jobs.EnqueueAsync(default, new() { Key = "short" });
+        await jobs.EnqueuePlainAsync(new() { Key = "short" });
         await Task.Delay(50);
         Assert.That((await jobs.InfoAsync("short")).Attempts, Is.Zero, "the worker tries to become idle");
 
@@ -222,9 +225,9 @@ internal sealed class JobSurvivalTests
         await running.WaitAsync(Limit);
     }
 
-    internal sealed class Stubborn(IHostApplicationLifetime host, TaskCompletionSource began) : IJobHandler
+    internal sealed class Stubborn(IHostApplicationLifetime host, TaskCompletionSource began) : IJobHandler<Tick>
     {
-        public async Task RunAsync(JobClaim job, CancellationToken cancellationToken)
+        public async Task RunAsync(Tick payload, JobClaim job, CancellationToken cancellationToken)
         {
             began.TrySetResult();
             CancellationToken token = job.Id switch

@@ -16,13 +16,13 @@ internal sealed class JobTakeoverTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await using JobWorker worker = jobs.OpenWorker();
-        await jobs.EnqueueAsync(default);
-        await using JobClaim job = await worker.NextAsync();
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        await jobs.EnqueuePlainAsync();
+        JobClaim job = await worker.NextAsync();
         await test.AdvanceAsync(TimeSpan.FromMinutes(31));
-        await using JobWorker other = jobs.OpenWorker();
+        await using ManualWorker other = jobs.OpenManualWorker();
         await other.NothingIsDueAsync(jobs);
-        Assert.That(job.Lost.IsCancellationRequested, Is.False);
+        Assert.That(job.Held.Token.IsCancellationRequested, Is.False);
         await job.CompleteAsync();
     }
 
@@ -32,16 +32,16 @@ internal sealed class JobTakeoverTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
         LoomTestProcess sleeper = test.StartProcess();
-        await using JobWorker old = new LoomJobs(sleeper.Store, "q").OpenWorker();
-        string id = (await jobs.EnqueueAsync(B("p"))).Id;
-        await using JobClaim stale = await old.NextAsync();
+        await using ManualWorker old = new LoomJobs(sleeper.Store, "q").OpenManualWorker();
+        await jobs.EnqueuePlainAsync(B("p"));
+        JobClaim stale = await old.NextAsync();
         await stale.HeartbeatAsync(B("step 2"));
         sleeper.Pause();
         await test.AdvanceAsync(Promised);
-        Assert.That((await jobs.InfoAsync(id)).State, Is.EqualTo(JobState.Waiting));
+        Assert.That(await jobs.ListWorkersAsync(), Is.Empty, "its lease has ended");
 
-        await using JobWorker next = jobs.OpenWorker();
-        await using JobClaim job = await next.NextAsync();
+        await using ManualWorker next = jobs.OpenManualWorker();
+        JobClaim job = await next.NextAsync();
         Assert.That((S(job.Progress), job.Info.Attempts, job.Info.Takeovers), Is.EqualTo(("step 2", 2, 1)));
         Assert.That(job.Token, Is.GreaterThan(stale.Token));
         Revision before = test.Store.Status.Revision;
@@ -49,7 +49,7 @@ internal sealed class JobTakeoverTests
         Assert.That(async () => await stale.Fenced.PutAsync(B("x"), default), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await stale.FailAsync("no"), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await stale.CompleteAsync(), Throws.TypeOf<FenceLostException>());
-        await stale.DisposeAsync();
+        await stale.Held.DisposeAsync();
         Assert.That(test.Store.Status.Revision, Is.EqualTo(before));
 
         await job.CompleteAsync();
@@ -63,17 +63,19 @@ internal sealed class JobTakeoverTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        string id = (await jobs.EnqueueAsync(default, new() { MaxAttempts = 2 })).Id;
+        string id = (await jobs.EnqueuePlainAsync(new() { MaxAttempts = 2 })).Id;
         for (int i = 0; i < 2; i++)
         {
             LoomTestProcess victim = test.StartProcess();
-            await using JobWorker doomed = new LoomJobs(victim.Store, "q").OpenWorker(new() { Name = $"w{i}" });
+            await using ManualWorker doomed = new LoomJobs(victim.Store, "q").OpenManualWorker(
+                new() { Name = $"w{i}" }
+            );
             await doomed.NextAsync();
             victim.Kill();
             await test.AdvanceAsync(Promised);
         }
 
-        await using JobWorker worker = jobs.OpenWorker();
+        await using ManualWorker worker = jobs.OpenManualWorker();
         await worker.NothingIsDueAsync(jobs);
         JobInfo dead = await jobs.InfoAsync(id);
         Assert.That((dead.State, dead.Attempts), Is.EqualTo((JobState.Dead, 2)));
@@ -101,7 +103,7 @@ internal sealed class JobTakeoverTests
         );
         foreach (string key in (string[])["returns", "throws", "times out", "ignores", "waits"])
         {
-            await jobs.EnqueueAsync(default, new() { Key = key, MaxAttempts = 1 });
+            await jobs.EnqueuePlainAsync(new() { Key = key, MaxAttempts = 1 });
         }
 
         await jobs.UntilAsync("returns", JobState.Done);
@@ -121,13 +123,13 @@ internal sealed class JobTakeoverTests
     {
         LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        JobWorker closed = jobs.OpenWorker();
+        ManualWorker closed = jobs.OpenManualWorker();
         Task<JobClaim> waiting = closed.NextAsync();
         await closed.DisposeAsync();
         Assert.That(async () => await waiting, Throws.TypeOf<ObjectDisposedException>());
 
         Task running = jobs.RunAsync((_, _) => Task.CompletedTask);
-        await jobs.UntilAsync((await jobs.EnqueueAsync(default)).Id, JobState.Done);
+        await jobs.UntilAsync((await jobs.EnqueuePlainAsync()).Id, JobState.Done);
         await test.DisposeAsync();
         Assert.That(
             async () => await running.WaitAsync(Limit),
@@ -146,13 +148,13 @@ internal sealed class JobTakeoverTests
         string doomed = cluster.Datacenters.First(name => name == cluster.Leader == itLeads);
         string[] others = [.. cluster.Datacenters.Where(name => name != doomed)];
         LoomJobs there = new(cluster[doomed], "q");
-        await using JobWorker old = there.OpenWorker();
+        await using ManualWorker old = there.OpenManualWorker();
         await Task.WhenAll(
             Enumerable
                 .Range(0, Count)
                 .Select(async _ =>
                 {
-                    await there.EnqueueAsync(default);
+                    await there.EnqueuePlainAsync();
                     JobClaim job = await old.NextAsync();
                     await job.HeartbeatAsync(B(job.Id));
                 })

@@ -9,21 +9,38 @@ internal static class JobTesting
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
+    /// <summary>Text, numbers and bytes have no kind of their own.</summary>
+    public static readonly JobOptions Plain = new() { Kind = "plain" };
+
     public static byte[] B(string text) => Encoding.UTF8.GetBytes(text);
 
     public static string S(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
 
-    public static Task<JobClaim> NextAsync(this JobWorker worker) => worker.ClaimAsync().AsTask().WaitAsync(Limit);
+    public static ManualWorker OpenManualWorker(this LoomJobs jobs, JobWorkerOptions? options = null) =>
+        new(jobs.OpenWorker(options));
+
+    public static ValueTask<EnqueueResult> EnqueuePlainAsync(this LoomJobs jobs, JobOptions? options = null) =>
+        jobs.EnqueuePlainAsync(ReadOnlyMemory<byte>.Empty, options);
+
+    public static ValueTask<EnqueueResult> EnqueuePlainAsync<T>(
+        this LoomJobs jobs,
+        T payload,
+        JobOptions? options = null
+    ) => jobs.EnqueueAsync(payload, (options ?? Plain) with { Kind = Plain.Kind });
 
     public static async Task<JobInfo> InfoAsync(this LoomJobs jobs, string id) => (await jobs.GetAsync(id))!.Info;
 
+    /// <summary>In the order of the ids.</summary>
     public static async Task<string[]> IdsAsync(this LoomJobs jobs, JobState? state = null) =>
-        [.. (await jobs.AllAsync(state)).Select(job => job.Id)];
+        [.. (await jobs.AllAsync(state)).Select(job => job.Id).Order(StringComparer.Ordinal)];
 
-    public static async Task<List<JobInfo>> AllAsync(this LoomJobs jobs, JobState? state = null)
+    public static Task<List<JobInfo>> AllAsync(this LoomJobs jobs, JobState? state = null) =>
+        jobs.MatchingAsync(new() { State = state });
+
+    public static async Task<List<JobInfo>> MatchingAsync(this LoomJobs jobs, JobFilter filter)
     {
         List<JobInfo> all = [];
-        await foreach (JobInfo job in jobs.ListAsync(state))
+        await foreach (JobInfo job in jobs.ListAsync(filter))
         {
             all.Add(job);
         }
@@ -43,15 +60,21 @@ internal static class JobTesting
     /// <summary>
     /// Shows that no job is due, without waiting: a job of the lowest priority is enqueued, and must be the next one.
     /// </summary>
-    public static async Task NothingIsDueAsync(this JobWorker worker, LoomJobs jobs)
+    public static async Task NothingIsDueAsync(this ManualWorker worker, LoomJobs jobs)
     {
-        string last = (await jobs.EnqueueAsync(default, new JobOptions { Priority = int.MinValue })).Id;
-        await using JobClaim next = await worker.NextAsync();
+        string last = (await jobs.EnqueuePlainAsync(new JobOptions { Priority = int.MinValue })).Id;
+        JobClaim next = await worker.NextAsync();
         Assert.That(next.Id, Is.EqualTo(last), "no other job is due");
         await next.CompleteAsync();
         await jobs.RemoveAsync(last);
     }
 
+    /// <summary>All keys but those of living workers.</summary>
     public static string[] Keys(ILoomReplica store) =>
-        [.. store.Range(new RangeQuery(KeyRange.All)).Pairs.Select(pair => S(pair.Key))];
+        [
+            .. store
+                .Range(new RangeQuery(KeyRange.All))
+                .Pairs.Select(pair => S(pair.Key))
+                .Where(key => !key.Contains("/live/worker/", StringComparison.Ordinal)),
+        ];
 }

@@ -22,7 +22,7 @@ internal sealed class RunningQueue : IAsyncDisposable
 
     public Func<JobClaim, CancellationToken, Task> Handler { get; set; } = (_, _) => Task.CompletedTask;
 
-    /// <summary>Ids, without the graph's for steps.</summary>
+    /// <summary>The job's id for each run of the handler.</summary>
     public string[] Begun => [.. begun];
 
     /// <summary>A long lease, so that a day of the clock needs few renewals.</summary>
@@ -38,6 +38,16 @@ internal sealed class RunningQueue : IAsyncDisposable
         return this;
     }
 
+    /// <summary>The ids of the jobs that ran, for each revision of the store. So a test sees every overlap.</summary>
+    public IEnumerable<string[]> ClaimsAtEachRevision()
+    {
+        for (long revision = Test.Store.Status.Revision.Number; revision > 0; revision--)
+        {
+            RangeResult running = Test.Store.Range(new(Jobs.Keys.Running.All) { Revision = new(revision) });
+            yield return [.. running.Pairs.Select(pair => Jobs.Keys.Running.IdOf(pair.Key)!)];
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         await stop.CancelAsync();
@@ -48,7 +58,7 @@ internal sealed class RunningQueue : IAsyncDisposable
 
     private Task HandleAsync(JobClaim job, CancellationToken token)
     {
-        begun.Enqueue(job.Info.Graph is { } graph ? job.Id[(graph.Length + 2)..] : job.Id);
+        begun.Enqueue(job.Id);
         return Handler(job, token);
     }
 }

@@ -57,7 +57,7 @@ internal sealed class TimetableTests
     {
         DateTimeOffset time = DateTimeOffset.Parse($"2027-{last}Z", CultureInfo.InvariantCulture);
         string Step() =>
-            (time = Timetable.Checked("s", cron, default, new() { TimeZone = zone }, time).Next).ToString(
+            (time = Timetable.Checked("s", cron, default, new() { Kind = "k", TimeZone = zone }, time).Next).ToString(
                 "MM-dd HH:mm",
                 CultureInfo.InvariantCulture
             );
@@ -73,7 +73,7 @@ internal sealed class TimetableTests
     )
     {
         DateTimeOffset After(DateTimeOffset time) =>
-            Timetable.Checked("s", cron, default, new() { TimeZone = zone.Id }, time).Next;
+            Timetable.Checked("s", cron, default, new() { Kind = "k", TimeZone = zone.Id }, time).Next;
         for (DateTimeOffset last = After(day.AddDays(-1)), next; last < day.AddDays(2); last = next)
         {
             next = After(last);

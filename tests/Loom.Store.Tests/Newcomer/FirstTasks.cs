@@ -79,11 +79,20 @@ internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
     public async Task<string> JobAsync()
     {
         LoomJobs mail = new(store, "mail");
-        await mail.EnqueueAsync("ann@example.com", ct);
-        await using JobWorker worker = mail.OpenWorker();
-        await using JobClaim job = await worker.ClaimAsync(ct);
-        await job.CompleteAsync(ct);
-        return job.GetPayload<string>();
+        EnqueueResult added = await mail.EnqueueAsync("ann@example.com", new() { Kind = "welcome" }, ct);
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Task worker = mail.RunAsync(
+            (job, _) =>
+            {
+                job.SetResult(job.GetPayload<string>());
+                return Task.CompletedTask;
+            },
+            stop.Token
+        );
+        JobDetails? done = await mail.WaitAsync(added.Id, ct);
+        await stop.CancelAsync();
+        await worker;
+        return done!.GetResult<string>()!;
     }
 
     public async Task AddMemberAsync() =>

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text;
+using Loom.Store.Tests.Jobs;
 using Loom.Store.Tests.Records;
 using NUnit.Framework;
 
@@ -63,7 +64,7 @@ internal sealed class ReadsByLeaseTests
         async store => await new People(store).Map.PutAsync(30, new User("u30", 1, new string('y', 700))),
         async store => await new People(store).Map.DeleteAsync(20),
         async store => await new LoomMap<int, int>(store, Tenant.Prefix + "map").PutAsync(1, 1),
-        async store => await Mail(store).EnqueueAsync("text", new JobOptions { Key = "ann" }),
+        async store => await Mail(store).EnqueuePlainAsync("text", new JobOptions { Key = "ann" }),
         async store => await Mail(store).CancelAsync("ann"),
         async store => await Mail(store).RemoveAsync("ann"),
         async store => await store.PutAsync("b", 4, TimeSpan.FromHours(1)),

@@ -33,7 +33,7 @@ internal sealed class CommitConflictTests
         ["change 20"] = async p => await p.Map.PutAsync(20, new User(null, 2)),
         ["delete 10"] = async p => await p.Map.DeleteAsync(10),
         ["delete 20"] = async p => await p.Map.DeleteAsync(20),
-        ["enqueue"] = async p => await new LoomJobs(p.Store, "q").EnqueueAsync("job"),
+        ["enqueue"] = async p => await new LoomJobs(p.Store, "q").EnqueuePlainAsync("job"),
     };
 
     [TestCase("key", "put n", 2)]
@@ -110,11 +110,11 @@ internal sealed class CommitConflictTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "steps");
         LoomMap<int, bool> done = new(test.Store, "done");
-        await using JobWorker worker = jobs.OpenWorker();
-        await jobs.EnqueueAsync(0);
-        await jobs.EnqueueAsync(1);
-        await using JobClaim first = await worker.ClaimAsync();
-        await using JobClaim second = await worker.ClaimAsync();
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        await jobs.EnqueuePlainAsync(0);
+        await jobs.EnqueuePlainAsync(1);
+        JobClaim first = await worker.NextAsync();
+        JobClaim second = await worker.NextAsync();
         void Step(TransactionBuilder t, int step) => t.Put(done, step, true).Put($"last/{step}", done.Get(1 - step));
 
         await first.CompleteAsync(t =>
@@ -220,9 +220,9 @@ internal sealed class CommitConflictTests
     private static async Task CommitAsync(string way, LoomStore store, Action<TransactionBuilder> function)
     {
         LoomJobs jobs = new(store, "own");
-        await jobs.EnqueueAsync("job");
-        await using JobWorker worker = jobs.OpenWorker();
-        await using JobClaim job = await worker.ClaimAsync();
+        await jobs.EnqueuePlainAsync("job");
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        JobClaim job = await worker.NextAsync();
         TransactionResult result = await (
             way switch
             {

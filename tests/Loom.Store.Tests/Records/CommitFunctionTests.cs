@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text;
+using Loom.Store.Tests.Jobs;
 using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,9 +17,9 @@ internal sealed class CommitFunctionTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.EnqueueAsync(1);
-        await using JobWorker worker = jobs.OpenWorker();
-        await using JobClaim job = await worker.ClaimAsync();
+        await jobs.EnqueuePlainAsync(1);
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        JobClaim job = await worker.NextAsync();
         static async ValueTask StepAsync(TransactionBuilder t)
         {
             t.Put("a", 1);
@@ -65,7 +66,7 @@ internal sealed class CommitFunctionTests
         ServiceCollection services = new();
         Assert.That(() => services.AddLoom(async _ => await Task.Yield()), Throws.ArgumentException);
         Assert.That(
-            () => services.AddLoom().AddJobWorker<IJobHandler>("q", async _ => await Task.Yield()),
+            () => services.AddLoom().AddJobHandler<JobSurvivalTests.Stubborn>("q", async _ => await Task.Yield()),
             Throws.ArgumentException.With.Message.Contains("async")
         );
     }
@@ -181,7 +182,7 @@ internal sealed class CommitFunctionTests
             async _ => await store.CommitAsync(t => t.When(Conditions.Exists("a"))),
             async _ => await store.WatchAsync(KeyRange.All).GetAsyncEnumerator().DisposeAsync(),
             async t => await t.RangeAsync(new(KeyRange.All) { SortTarget = SortTarget.Mod }),
-            async t => await jobs.GetAsync(jobs.Enqueue(t, 1, new JobOptions { Key = "k" })),
+            async t => await jobs.GetAsync(jobs.Enqueue(t, 1, JobTesting.Plain with { Key = "k", SkipIfTaken = true })),
         ];
 
         Assert.That(

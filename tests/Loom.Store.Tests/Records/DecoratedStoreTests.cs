@@ -1,4 +1,5 @@
 using System.Reflection;
+using Loom.Store.Tests.Jobs;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -16,7 +17,7 @@ internal sealed class DecoratedStoreTests
         ILoomStore store = Decorator.Of(bare, hidesCluster: hidesCluster);
         Func<Task>[] writes =
         [
-            async () => await new LoomJobs(store, "mail").EnqueueAsync("ann"),
+            async () => await new LoomJobs(store, "mail").EnqueuePlainAsync("ann"),
             async () => await store.PutAsync("k", 1),
             async () => await store.DeleteAsync(KeyRange.All),
             async () => await bare.PutAsync("k", 1),
@@ -81,7 +82,7 @@ internal sealed class DecoratedStoreTests
         await using LoomStore bare = ImmediateNode.OpenStore();
         ILoomReplica store = OtherProcess.Of(bare);
         LoomJobs jobs = new(store, "mail");
-        string id = (await jobs.EnqueueAsync("ann")).Id;
+        string id = (await jobs.EnqueuePlainAsync("ann")).Id;
         List<(JobState, int)> seen = [];
 
         await store.CommitAsync(async t =>

@@ -49,7 +49,7 @@ internal sealed partial class RecordsSampleTests
 
                 t.Put("stock/apple", stock with { Count = stock.Count - 2 });
                 t.Put(orders, next, new Order("ann", 3m));
-                shipping.Enqueue(t, "2 apples"u8.ToArray(), new JobOptions { Key = $"order-{next}" });
+                shipping.Enqueue(t, "2 apples", new JobOptions { Kind = "ship", Key = $"order-{next}" });
             },
             ct
         );

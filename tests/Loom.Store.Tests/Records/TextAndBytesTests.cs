@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Raft;
+using Loom.Store.Tests.Jobs;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using NUnit.Framework;
@@ -35,9 +36,9 @@ internal sealed class TextAndBytesTests
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomJobs jobs = new(store, "q");
         byte[] payload = Encoding.UTF8.GetBytes(stored);
-        await jobs.EnqueueAsync(payload.AsMemory());
-        await using JobWorker worker = jobs.OpenWorker();
-        await using JobClaim job = await worker.ClaimAsync();
+        await jobs.EnqueuePlainAsync(payload.AsMemory());
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        JobClaim job = await worker.NextAsync();
         await job.HeartbeatAsync(Abc);
 
         Assert.That(job.GetPayload<byte[]>(), Is.EqualTo(payload));

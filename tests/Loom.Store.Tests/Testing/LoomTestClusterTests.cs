@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Tests.Jobs;
 using Loom.Testing;
 using NUnit.Framework;
 
@@ -75,12 +76,11 @@ internal sealed class LoomTestClusterTests
     public async Task A_job_stays_with_its_live_worker_and_is_taken_over_after_its_datacenter_is_killed()
     {
         await using LoomTestCluster cluster = new();
-        using CancellationTokenSource timeout = new(Texts.Timeout);
         LoomJobs jobs = new(cluster["west"], "mail");
-        string id = (await jobs.EnqueueAsync("letter"u8.ToArray())).Id;
-        await using JobWorker east = new LoomJobs(cluster["east"], "mail").OpenWorker();
-        await using JobClaim first = await east.ClaimAsync(timeout.Token);
-        await using JobWorker west = jobs.OpenWorker();
+        string id = (await jobs.EnqueuePlainAsync("letter"u8.ToArray())).Id;
+        await using ManualWorker east = new LoomJobs(cluster["east"], "mail").OpenManualWorker();
+        JobClaim first = await east.NextAsync();
+        await using ManualWorker west = jobs.OpenManualWorker();
 
         await cluster.AdvanceAsync(TimeSpan.FromMinutes(11));
         await first.HeartbeatAsync("half"u8.ToArray());
@@ -88,7 +88,7 @@ internal sealed class LoomTestClusterTests
         Assert.That((await jobs.GetAsync(id))?.Info.State, Is.EqualTo(JobState.Running));
         await cluster.AdvanceAsync(new JobWorkerOptions().TimeToLive);
 
-        await using JobClaim second = await west.ClaimAsync(timeout.Token);
+        JobClaim second = await west.NextAsync();
         Assert.That(second.Progress.ToArray(), Is.EqualTo("half"u8.ToArray()));
     }
 

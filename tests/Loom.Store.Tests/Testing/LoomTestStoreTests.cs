@@ -250,6 +250,8 @@ internal sealed class LoomTestStoreTests
 
     private sealed class LateTime(TimeProvider time) : TimeProvider, IBrakedClock
     {
+        public bool KillsAfterEachStep => false;
+
         public override long TimestampFrequency => time.TimestampFrequency;
 
         public override long GetTimestamp() => time.GetTimestamp();
