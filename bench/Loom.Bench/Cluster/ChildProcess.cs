@@ -21,8 +21,10 @@ internal sealed class ChildProcess : WatchedProcess
     public static ChildProcess Of(params string[] command) => new(command, takesCommands: false);
 
     /// <summary>This bench itself in another role. It takes commands on its standard input.</summary>
-    public static ChildProcess OfRole(IEnumerable<string> arguments) =>
-        new(NodeProgram.Command(typeof(ChildProcess).Assembly.Location, arguments), takesCommands: true);
+    /// <param name="arguments">The role, and what it takes.</param>
+    /// <param name="build">The Loom.Bench.dll of another build. Null: this one.</param>
+    public static ChildProcess OfRole(IEnumerable<string> arguments, string? build = null) =>
+        new(NodeProgram.Command(build ?? typeof(ChildProcess).Assembly.Location, arguments), takesCommands: true);
 
     /// <summary>The next line of a role's standard output; null after the last one of a process that has ended.</summary>
     public async Task<string?> ReadLineAsync(CancellationToken token = default) =>

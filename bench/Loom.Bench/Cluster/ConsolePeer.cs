@@ -8,7 +8,7 @@ namespace Loom.Bench.Cluster;
 /// Three child processes of this bench that hold a node each and are talked to over standard input (see
 /// <see cref="NodeConsole"/>).
 /// </summary>
-internal abstract class ConsolePeer(string root) : IPeer
+internal abstract class ConsolePeer(string root, string? build = null) : IPeer
 {
     private readonly ChildProcess?[] nodes = new ChildProcess?[3];
     private int[] ports = [];
@@ -45,7 +45,7 @@ internal abstract class ConsolePeer(string root) : IPeer
         string directory = Path.Combine(root, "n" + (index + 1).ToString(CultureInfo.InvariantCulture));
         Directory.CreateDirectory(directory);
         nodes[index]?.Dispose();
-        ChildProcess node = ChildProcess.OfRole(NodeArguments(index, ports, directory));
+        ChildProcess node = ChildProcess.OfRole(NodeArguments(index, ports, directory), build);
         nodes[index] = node;
         string? line = await node.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));
         if (line != "started")

@@ -38,7 +38,7 @@ internal sealed class HangfirePeer(string root) : IAsyncDisposable
     }
 
     /// <summary>Runs a load, and then waits until each of its jobs has succeeded.</summary>
-    public async Task<JobRate> MeasureAsync(JobLoad load, bool longPolling, CancellationToken token)
+    public async Task<JobResult> MeasureAsync(JobLoad load, bool longPolling, CancellationToken token)
     {
         PostgreSqlStorageOptions options = new()
         {
@@ -67,7 +67,7 @@ internal sealed class HangfirePeer(string root) : IAsyncDisposable
             new BackgroundJobServerOptions { WorkerCount = load.Workers, Activator = new Handlers(places) },
             storage
         );
-        JobRate rate;
+        JobResult rate;
         try
         {
             rate = await SampleAsync(load, token);
@@ -107,7 +107,7 @@ internal sealed class HangfirePeer(string root) : IAsyncDisposable
         catch (OperationCanceledException) when (stop.IsCancellationRequested) { }
     }
 
-    private async Task<JobRate> SampleAsync(JobLoad load, CancellationToken token)
+    private async Task<JobResult> SampleAsync(JobLoad load, CancellationToken token)
     {
         // The planner gets statistics of tables under load. Autovacuum would bring them only after a minute.
         await Task.Delay(load.Lead / 2, token);
@@ -128,7 +128,7 @@ internal sealed class HangfirePeer(string root) : IAsyncDisposable
         (long before, DateTime from) = await CountAsync(Succeeded, token);
         await Task.Delay(load.Measured, token);
         (long after, DateTime to) = await CountAsync(Succeeded, token);
-        return new JobRate((after - before) / (to - from).TotalSeconds);
+        return new JobResult((after - before) / (to - from).TotalSeconds);
     }
 
     private async Task<(long Rows, DateTime At)> CountAsync(string rows, CancellationToken token)

@@ -29,4 +29,4 @@ internal sealed record JobLoad(int Workers, int Backlog, TimeSpan Lead, TimeSpan
 }
 
 /// <summary>What one load measured. The costs of a job are known only for Loom.</summary>
-internal sealed record JobRate(double PerSecond, double? EntriesPerJob = null, double? CpuMicrosPerJob = null);
+internal sealed record JobResult(double PerSecond, double? EntriesPerJob = null, double? CpuMicrosPerJob = null);

@@ -1,38 +1,42 @@
 using System.Diagnostics;
 using Loom.Bench.Wan;
 using Loom.Store;
+using Loom.Store.Jobs;
 using static System.FormattableString;
 
 namespace Loom.Bench.Jobs;
 
-/// <summary>A million delayed jobs, a thousand schedules that are due together, and graphs while a datacenter dies.</summary>
+/// <summary>A million delayed jobs, and a thousand schedules that are due together.</summary>
 internal static class JobsAtScale
 {
-    private const int Delayed = 1_000_000;
     private const int Schedules = 1000;
 
-    public static async Task<string> DelayedAsync(string root, CancellationToken token)
+    public static async Task<string> DelayedAsync(string root, int count, CancellationToken token)
     {
         await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }, token);
         LoomJobs jobs = new(store, "q");
         long empty = GC.GetTotalMemory(forceFullCollection: true);
         Stopwatch watch = Stopwatch.StartNew();
-        foreach (int[] some in Enumerable.Range(0, Delayed).Chunk(2000))
+        foreach (int[] some in Enumerable.Range(0, count).Chunk(2000))
         {
-            await jobs.EnqueueManyAsync(some, i => new() { Delay = TimeSpan.FromSeconds(3600 + i) }, token);
+            await jobs.EnqueueManyAsync(
+                some,
+                i => JobShapes.Options with { Delay = TimeSpan.FromSeconds(3600 + i) },
+                token
+            );
         }
 
         TimeSpan enqueued = watch.Elapsed;
-        await jobs.EnqueueAsync(default, token);
+        await JobShapes.EnqueueAsync(jobs);
         long before = GC.GetTotalMemory(forceFullCollection: true);
         watch.Restart();
         await using JobWorker worker = jobs.OpenWorker();
-        await using JobClaim first = await worker.ClaimAsync(token);
+        await using HeldJob first = (await worker.ClaimAsync(null, token))[0];
         TimeSpan claimed = watch.Elapsed;
         await Task.Delay(TimeSpan.FromSeconds(2), token);
         double own = (GC.GetTotalMemory(forceFullCollection: true) - before) / 1048576.0;
         return Invariant(
-            $"{Delayed:N0} delayed jobs on one member: enqueued in {enqueued.TotalSeconds:0.0} s, with {(before - empty) >> 20} MiB of heap in the store. A new worker adds {own:0.0} MiB, and claims its first due job after {claimed.TotalMilliseconds:0} ms."
+            $"{count:N0} delayed jobs on one member: enqueued in {enqueued.TotalSeconds:0.0} s, with {(before - empty) >> 20} MiB of heap in the store. A new worker adds {own:0.0} MiB, and claims its first due job after {claimed.TotalMilliseconds:0} ms."
         );
     }
 
@@ -54,7 +58,10 @@ internal static class JobsAtScale
         await Task.WhenAll(
             Enumerable
                 .Range(0, Schedules)
-                .Select(i => jobs.ScheduleAsync(Invariant($"s{i}"), cron, cancellationToken: token).AsTask())
+                .Select(i =>
+                    jobs.ScheduleAsync(Invariant($"s{i}"), cron, i, new() { Kind = JobShapes.Options.Kind }, token)
+                        .AsTask()
+                )
         );
         await JobLoad.UntilAsync(
             "the jobs of the schedules",
@@ -80,36 +87,5 @@ internal static class JobsAtScale
 
             return Task.CompletedTask;
         }
-    }
-
-    /// <summary>The leader gets kill -9 when a third of the steps is done.</summary>
-    public static async Task<string> GraphsAsync(string root, CancellationToken token)
-    {
-        await using JobsPeer peer = new(root);
-        await peer.StartAsync(token);
-        int victim = await peer.LeaderAsync(token);
-        int other = (victim + 1) % 3;
-        await peer.CallAsync<bool>(other, "enqueue-graphs", token);
-        Stopwatch watch = Stopwatch.StartNew();
-        await peer.CallAllAsync<bool>([0, 1, 2], "run-graphs", token);
-        GraphAudit audit = new(0, 0, 0, 0);
-        async Task<GraphAudit> AuditAsync() => audit = await peer.CallAsync<GraphAudit>(other, "audit-graphs", token);
-        await JobLoad.UntilAsync(
-            "a third of the steps",
-            async () => (await AuditAsync()).Steps > GraphJobs.Steps / 3,
-            token
-        );
-        peer.Node(victim).Kill();
-        long atKill = audit.Steps;
-        await JobLoad.UntilAsync(
-            "the end of all graphs",
-            async () => (await AuditAsync()).Graphs == GraphJobs.Graphs,
-            token
-        );
-        return audit is { Steps: GraphJobs.Steps, Twice: 0 }
-            ? Invariant(
-                $"{audit.Graphs:N0} graphs of seven steps, with kill -9 of the leader after {atKill:N0} steps: all done after {watch.Elapsed.TotalSeconds:0.0} s. {audit.Steps:N0} steps were completed, {audit.Twice} twice, and {audit.Takeovers} after a takeover."
-            )
-            : throw new InvalidOperationException($"The audit of the graphs has failed: {audit}");
     }
 }

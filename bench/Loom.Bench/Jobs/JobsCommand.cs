@@ -6,16 +6,44 @@ namespace Loom.Bench.Jobs;
 /// <summary>The command line of <see cref="JobsRun"/>.</summary>
 internal static class JobsCommand
 {
+    private static readonly string[] AllParts =
+    [
+        "loom",
+        "waiting",
+        "steps",
+        "hangfire",
+        "takeover",
+        "schedules",
+        "step-time",
+        "provisionings",
+        "signals",
+        "delayed",
+    ];
+
     private static readonly Option<string[]> Parts = new Option<string[]>("--parts")
     {
-        Description = "Jobs per second of Loom and of Hangfire, the takeover, and three runs at scale",
-        DefaultValueFactory = _ => ["loom", "hangfire", "takeover", "delayed", "schedules", "graphs"],
+        Description = "The first four give jobs per second. Each of the others is one run",
+        DefaultValueFactory = _ => AllParts,
         AllowMultipleArgumentsPerToken = true,
-    }.AcceptOnlyFromAmong("loom", "hangfire", "takeover", "delayed", "schedules", "graphs");
+    }.AcceptOnlyFromAmong(AllParts);
 
     private static readonly Option<int> Rounds = Count("--rounds", 3, "Interleaved rounds");
-    private static readonly Option<int> Backlog = Count("--backlog", 256, "The most jobs that wait or run");
+    private static readonly Option<int> Backlog = Count(
+        "--backlog",
+        256,
+        "The most plain jobs that wait or run. Loom gets at least four for each worker"
+    );
     private static readonly Option<int> Held = Count("--held", 1000, "Jobs that the killed member holds");
+    private static readonly Option<int> Shrink = Count(
+        "--shrink",
+        1,
+        "Divides the sizes of the large runs, for a quick try"
+    );
+
+    private static readonly Option<string?> Before = new("--before")
+    {
+        Description = "The Loom.Bench.dll of an older build. Its members run the parts loom, waiting and steps too",
+    };
 
     private static readonly Option<double> Seconds = new("--seconds")
     {
@@ -53,6 +81,8 @@ internal static class JobsCommand
             LoomWorkers,
             HangfireWorkers,
             Held,
+            Shrink,
+            Before,
             output,
             root,
         };
@@ -69,6 +99,8 @@ internal static class JobsCommand
                             Program.Numbers(parsed.GetValue(LoomWorkers)!),
                             Program.Numbers(parsed.GetValue(HangfireWorkers)!),
                             parsed.GetValue(Held),
+                            parsed.GetValue(Shrink),
+                            parsed.GetValue(Before) is { } before ? Path.GetFullPath(before) : null,
                             directory,
                             Program.Output(parsed.GetValue(output)!, "jobs"),
                             commandLine

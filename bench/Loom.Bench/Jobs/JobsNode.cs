@@ -16,7 +16,7 @@ internal sealed class JobsNode(ILoomReplica store)
     public const string Failed = "failed: ";
 
     private readonly TakeoverJobs takeover = new(store);
-    private readonly GraphJobs graphs = new(store);
+    private readonly ProvisioningJobs provisionings = new(store);
     private MemberLoad? load;
 
     private MemberLoad Load => load ?? throw new InvalidOperationException("No load was started.");
@@ -48,6 +48,13 @@ internal sealed class JobsNode(ILoomReplica store)
     public static async Task<long> CountAsync(ILoomReplica store, KeyRange range) =>
         (await store.RangeAsync(new RangeQuery(range) { CountOnly = true }, ReadConsistency.Linearizable)).Count;
 
+    /// <summary>The jobs that wait or run.</summary>
+    public static async Task<long> OpenAsync(LoomJobs jobs)
+    {
+        JobQueueStatus status = await jobs.GetStatusAsync();
+        return status.Waiting + status.Running;
+    }
+
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
     private string Leads() => store.Status.Raft.Role == NodeRole.Leader ? "yes" : "no";
@@ -56,9 +63,14 @@ internal sealed class JobsNode(ILoomReplica store)
     {
         switch (line.Split(' '))
         {
-            case ["start", var queue, var workers, var places]:
-                load = new MemberLoad(store, queue, Number(workers), Number(places));
+            case ["start", var queue, var workers, var places, var steps]:
+                load = new MemberLoad(store, queue, Number(workers), Number(places), bool.Parse(steps));
                 return true;
+            case ["fill", var queue, var count]:
+                await WaitingJobs.FillAsync(new(store, queue), Number(count));
+                return true;
+            case ["drain", var queue, var workers, var count]:
+                return await WaitingJobs.DrainAsync(new(store, queue), Number(workers), Number(count));
             case ["applied"]:
                 await store.ReadBarrierAsync();
                 return store.Status.Raft.AppliedIndex;
@@ -81,14 +93,14 @@ internal sealed class JobsNode(ILoomReplica store)
                 return takeover.Finished();
             case ["audit", var count]:
                 return await takeover.AuditAsync(Number(count));
-            case ["enqueue-graphs"]:
-                await graphs.EnqueueAsync();
+            case ["enqueue-provisionings", var count]:
+                await provisionings.EnqueueAsync(Number(count));
                 return true;
-            case ["run-graphs"]:
-                graphs.StartWorker();
+            case ["run-provisionings"]:
+                provisionings.StartWorker();
                 return true;
-            case ["audit-graphs"]:
-                return graphs.Audit();
+            case ["audit-provisionings", var count]:
+                return provisionings.Audit(Number(count));
             default:
                 throw new InvalidOperationException($"The command '{line}' is unknown.");
         }

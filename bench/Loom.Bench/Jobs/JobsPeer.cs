@@ -6,7 +6,7 @@ using Loom.Bench.Cluster;
 namespace Loom.Bench.Jobs;
 
 /// <summary>Three processes of <see cref="JobsNode"/>.</summary>
-internal sealed class JobsPeer(string root) : ConsolePeer(root)
+internal sealed class JobsPeer(string root, string? build = null) : ConsolePeer(root, build)
 {
     private int queues;
 
@@ -19,12 +19,12 @@ internal sealed class JobsPeer(string root) : ConsolePeer(root)
     public override bool Supports(string operation) => false;
 
     /// <summary>Runs a load on a new queue, and then checks that each job was completed once.</summary>
-    public async Task<JobRate> MeasureAsync(JobLoad load, bool inAllMembers, CancellationToken token)
+    public async Task<JobResult> MeasureAsync(JobLoad load, bool inAllMembers, bool hasSteps, CancellationToken token)
     {
         int[] members = inAllMembers ? [0, 1, 2] : [await LeaderAsync(token)];
         int places = Math.Max(1, load.Backlog / members.Length);
         long firstIndex = await CallAsync<long>(members[0], "applied", token);
-        await CallAllAsync<bool>(members, $"start q{++queues} {load.Workers} {places}", token);
+        await CallAllAsync<bool>(members, $"start q{++queues} {load.Workers} {places} {hasSteps}", token);
         await Task.Delay(load.Lead, token);
         MemberSample[] before = await CallAllAsync<MemberSample>(members, "sample", token);
         double cpuBefore = Nodes.Sum(node => node.CpuSeconds());
@@ -42,7 +42,20 @@ internal sealed class JobsPeer(string root) : ConsolePeer(root)
         // Of the whole load: in a part of it, some jobs have only some of their entries.
         long entries = await CallAsync<long>(members[0], "applied", token) - firstIndex;
         long measured = after.Sum(sample => sample.Completed) - before.Sum(sample => sample.Completed);
-        return new JobRate(before.Zip(after, PerSecond).Sum(), (double)entries / completed, cpu * 1e6 / measured);
+        return new JobResult(before.Zip(after, PerSecond).Sum(), (double)entries / completed, cpu * 1e6 / measured);
+    }
+
+    /// <summary>The leader works off the whole backlog, which is there before the clock starts.</summary>
+    public async Task<JobResult> DrainAsync(JobLoad load, CancellationToken token)
+    {
+        int leader = await LeaderAsync(token);
+        await CallAsync<bool>(leader, $"fill q{++queues} {load.Backlog}", token);
+        long firstIndex = await CallAsync<long>(leader, "applied", token);
+        double cpuBefore = Nodes.Sum(node => node.CpuSeconds());
+        double seconds = await CallAsync<double>(leader, $"drain q{queues} {load.Workers} {load.Backlog}", token);
+        double cpu = Nodes.Sum(node => node.CpuSeconds()) - cpuBefore;
+        double entries = await CallAsync<long>(leader, "applied", token) - firstIndex;
+        return new JobResult(load.Backlog / seconds, entries / load.Backlog, cpu * 1e6 / load.Backlog);
     }
 
     public async Task<T> CallAsync<T>(int member, string line, CancellationToken token)

@@ -37,18 +37,21 @@ internal static class JobsReport
             "## Jobs per second",
             "",
             $"Each job is enqueued by its own call, claimed and completed. It has {JobLoad.PayloadBytes} bytes and does nothing. Its handler returns, and the worker completes it.",
-            $"A process has as many producers as workers. They pause while {options.Backlog} jobs are in the backlog.",
+            "A process has as many producers as workers. They pause while the backlog is full. Jobs that wait are all enqueued before the clock starts.",
+            .. options.Before is null
+                ? (string[])[]
+                : [$"Before: the members run `{options.Before}`. The last two columns are ratios to it."],
             Invariant(
                 $"Interleaved rounds: {options.Rounds} of {options.Measured.TotalSeconds} s, after a warm-up of {options.WarmUp.TotalSeconds} s. Ratio = median / the best median of Hangfire."
             ),
             "",
             $"- Loom: three embedded members in three processes, with default options. A write is flushed on two of them. A worker runs {new JobWorkerOptions().Concurrency} jobs at once by default.",
-            "  A job needs three writes. The claims of one worker share log entries, and so do its completions.",
+            "  A job needs three writes, and one for each step. The writes of one process share log entries.",
             $"- Hangfire {VersionOf<BackgroundJobServer>()} with Hangfire.PostgreSql {VersionOf<PostgreSqlStorage>()}, in one process. PostgreSQL 15 has two standbys. A write is flushed on the primary and one standby.",
             "  Statements are prepared, the pool has 250 connections, and an idle worker polls every 50 ms.",
             "",
-            "| producers and workers | workers in a process | jobs/s in each round | median | ratio | log entries per job | CPU µs per job, all members |",
-            "|---|---|---|---|---|---|---|",
+            "| producers and workers | workers in a process | backlog | jobs/s in each round | median | ratio | log entries per job | CPU µs per job, all members | rate / before | CPU / before |",
+            "|---|---|---|---|---|---|---|---|---|---|",
             .. cells.Select(cell => Row(cell, best)),
         ];
     }
@@ -56,9 +59,9 @@ internal static class JobsReport
     private static string Row(JobCell cell, double? best)
     {
         string rounds = string.Join(" · ", cell.Rates.Select(rate => Invariant($"{rate.PerSecond:N0}")));
-        JobRate median = cell.Median;
+        (JobResult median, JobResult? before) = (cell.Median, cell.Before?.Median);
         return Invariant(
-            $"| {cell.Name} | {cell.Workers} | {rounds} | {median.PerSecond:N0} | {median.PerSecond / best:0.00} | {median.EntriesPerJob:0.00} | {median.CpuMicrosPerJob:N0} |"
+            $"| {cell.Name} | {cell.Workers} | {cell.Backlog} | {rounds} | {median.PerSecond:N0} | {median.PerSecond / best:0.00} | {median.EntriesPerJob:0.00} | {median.CpuMicrosPerJob:N0} | {median.PerSecond / before?.PerSecond:0.00} | {median.CpuMicrosPerJob / before?.CpuMicrosPerJob:0.00} |"
         );
     }
 

@@ -9,8 +9,7 @@ namespace Loom.Bench.Jobs;
 /// </summary>
 internal sealed class MemberLoad
 {
-    private static readonly byte[] Payload = new byte[JobLoad.PayloadBytes];
-    private readonly ILoomReplica store;
+    private readonly bool hasSteps;
     private readonly LoomJobs jobs;
     private readonly SemaphoreSlim places;
     private readonly CancellationTokenSource stopProducers = new();
@@ -20,12 +19,16 @@ internal sealed class MemberLoad
     private long enqueued;
     private long completed;
 
-    public MemberLoad(ILoomReplica store, string queue, int workers, int places)
+    public MemberLoad(ILoomReplica store, string queue, int workers, int places, bool hasSteps)
     {
-        this.store = store;
+        this.hasSteps = hasSteps;
         this.places = new SemaphoreSlim(places);
         jobs = new LoomJobs(store, queue);
-        working = jobs.RunAsync(HandleAsync, new JobWorkerOptions { Concurrency = workers }, stopWorkers.Token);
+        working = jobs.RunAsync(
+            hasSteps ? HandleStepsAsync : HandleAsync,
+            new JobWorkerOptions { Concurrency = workers },
+            stopWorkers.Token
+        );
         producing = Task.WhenAll(Enumerable.Range(0, workers).Select(_ => Task.Run(ProduceAsync)));
     }
 
@@ -44,7 +47,7 @@ internal sealed class MemberLoad
     {
         await JobLoad.UntilAsync(
             "the end of Loom's backlog",
-            async () => working.IsCompleted || await JobsNode.CountAsync(store, jobs.Keys.Open.All) == 0,
+            async () => working.IsCompleted || await JobsNode.OpenAsync(jobs) == 0,
             CancellationToken.None
         );
         await stopWorkers.CancelAsync();
@@ -59,7 +62,7 @@ internal sealed class MemberLoad
             while (true)
             {
                 await places.WaitAsync(stopProducers.Token);
-                await jobs.EnqueueAsync(Payload);
+                await (hasSteps ? JobShapes.EnqueueWithStepsAsync(jobs) : JobShapes.EnqueueAsync(jobs));
                 Interlocked.Increment(ref enqueued);
             }
         }
@@ -76,6 +79,9 @@ internal sealed class MemberLoad
         places.Release();
         return Task.CompletedTask;
     }
+
+    private async Task HandleStepsAsync(JobClaim job, CancellationToken token) =>
+        await (await JobShapes.RunStepsAsync(job) ? HandleAsync(job, token) : Task.CompletedTask);
 }
 
 /// <summary>A member's completions at a moment of <see cref="Stopwatch"/>.</summary>

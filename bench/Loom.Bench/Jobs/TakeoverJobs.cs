@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Store;
+using Loom.Store.Jobs;
 
 namespace Loom.Bench.Jobs;
 
@@ -16,20 +17,30 @@ internal sealed class TakeoverJobs(ILoomReplica store)
     public async Task HoldAsync(int count)
     {
         await Parallel.ForAsync(0, count, SideBySide, async (i, token) =>
-            await jobs.EnqueueAsync(new byte[JobLoad.PayloadBytes], new() { Key = IdOf(i) }, token)
+            await jobs.EnqueueAsync(new byte[JobLoad.PayloadBytes], JobShapes.Options with { Key = IdOf(i) }, token)
         );
-        JobWorker worker = jobs.OpenWorker();
-        await Parallel.ForAsync(0, count, SideBySide, async (_, token) =>
-        {
-            JobClaim job = await worker.ClaimAsync(token);
-            await job.HeartbeatAsync(ProgressOf(job.Id), token);
-        });
+        int saved = 0;
+        working = jobs.RunAsync(
+            async (job, token) =>
+            {
+                await job.HeartbeatAsync(ProgressOf(job.Id), token);
+                Interlocked.Increment(ref saved);
+                await Task.Delay(Timeout.Infinite, token);
+            },
+            new() { Concurrency = count }
+        );
+        await JobLoad.UntilAsync(
+            "the progress of all jobs",
+            () => Task.FromResult(Volatile.Read(ref saved) >= count),
+            CancellationToken.None
+        );
     }
 
     /// <summary>Returns just after the holder has renewed its lease. A kill then makes the others wait longest.</summary>
     public async Task AwaitRenewalAsync()
     {
-        long lease = store.Get(jobs.Keys.Claim[IdOf(0)])!.Lease;
+        long holder = JobRecord.Read(store.Get(jobs.Keys.Running[IdOf(0)])!.Value).WorkerId;
+        long lease = store.Get(jobs.Keys.WorkerKey(holder))!.Lease;
         TimeSpan last = TimeSpan.MaxValue;
         await JobLoad.UntilAsync(
             "a renewal of the holder's lease",
@@ -68,7 +79,7 @@ internal sealed class TakeoverJobs(ILoomReplica store)
             Lost: all.Count(job => job.Result is null),
             Twice: all.Count(job => job.Result is { Version: > 1 }),
             WithoutProgress: all.Count(job => job.Result?.Value.Span.SequenceEqual(ProgressOf(job.Id)) == false),
-            StillOpen: await JobsNode.CountAsync(store, jobs.Keys.Open.All)
+            StillOpen: await JobsNode.OpenAsync(jobs)
         );
     }
 

@@ -1,0 +1,132 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Loom.Bench.Wan;
+using Loom.Raft;
+using Loom.Store;
+using static System.FormattableString;
+
+namespace Loom.Bench.Jobs;
+
+/// <summary>The time of a step between datacenters, jobs that wait for signals, and provisionings while a datacenter dies.</summary>
+internal static class StepsAtScale
+{
+    private const int RoundTrip = 40;
+
+    /// <summary>From the beginning of one step to that of the next.</summary>
+    public static async Task<string> StepTimeAsync(string root, int steps, CancellationToken token)
+    {
+        LoomStore[] stores = await LibraryReads.OpenStoresAsync(
+            root,
+            new Links([RoundTrip, RoundTrip, RoundTrip]),
+            leases: false,
+            token
+        );
+        await stores[0].ReadBarrierAsync(token);
+        double onLeader = await MedianAsync(stores.First(store => store.Status.Raft.Role == NodeRole.Leader));
+        double onFollower = await MedianAsync(stores.First(store => store.Status.Raft.Role != NodeRole.Leader));
+        await Task.WhenAll(stores.Select(store => store.DisposeAsync().AsTask()));
+        return Invariant(
+            $"A step with {RoundTrip} ms between datacenters, median of {steps} in a row: {onLeader:0.0} ms in the leader ({onLeader / RoundTrip:0.00} round trips), and {onFollower:0.0} ms in a follower ({onFollower / RoundTrip:0.00})."
+        );
+
+        async Task<double> MedianAsync(LoomStore store)
+        {
+            LoomJobs jobs = new(store, "q");
+            List<long> begun = [];
+            using CancellationTokenSource stop = new();
+            Task working = jobs.RunAsync(
+                async (job, _) =>
+                {
+                    for (int step = 0; step <= steps; step++)
+                    {
+                        await job.StepAsync($"{step}", _ =>
+                        {
+                            begun.Add(Stopwatch.GetTimestamp());
+                            return Task.CompletedTask;
+                        });
+                    }
+                },
+                stop.Token
+            );
+            await jobs.WaitAsync((await JobShapes.EnqueueAsync(jobs)).Id, token);
+            await stop.CancelAsync();
+            await working;
+            return begun.Zip(begun.Skip(1), Stopwatch.GetElapsedTime).Order().ElementAt(steps / 2).TotalMilliseconds;
+        }
+    }
+
+    /// <summary>The store shares the heap. So the worker's part is what its start adds, and what its stop frees.</summary>
+    public static async Task<string> SignalsAsync(string root, int count, CancellationToken token)
+    {
+        await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }, token);
+        LoomJobs jobs = new(store, "q");
+        ConcurrentQueue<TimeSpan> wakes = [];
+        async Task HandleAsync(JobClaim job, CancellationToken _) =>
+            wakes.Enqueue(Stopwatch.GetElapsedTime(await job.WaitForSignalAsync<long>("go", TimeSpan.FromDays(3))));
+        async Task<double> HeapAsync()
+        {
+            await Task.Delay(TimeSpan.FromSeconds(2), token);
+            return GC.GetTotalMemory(forceFullCollection: true) / 1048576.0;
+        }
+
+        double empty = await HeapAsync();
+        using CancellationTokenSource stopFirst = new(),
+            stopSecond = new();
+        Task working = jobs.RunAsync(HandleAsync, new() { Concurrency = 256 }, stopFirst.Token);
+        foreach (int[] some in Enumerable.Range(0, count).Chunk(2000))
+        {
+            await jobs.EnqueueManyAsync(some, i => JobShapes.Options with { Key = $"{i}" }, token);
+            await JobLoad.UntilAsync(
+                "the jobs to wait",
+                async () => await JobsNode.CountAsync(store, jobs.Keys.Parked.All) > some[^1],
+                token
+            );
+        }
+
+        double withFirst = await HeapAsync();
+        await stopFirst.CancelAsync();
+        await working;
+        double without = await HeapAsync();
+        working = jobs.RunAsync(HandleAsync, stopSecond.Token);
+        double withSecond = await HeapAsync();
+
+        await Parallel.ForAsync(
+            0,
+            count,
+            new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = token },
+            (i, ct) => jobs.SignalAsync($"{i}", "go", Stopwatch.GetTimestamp(), ct)
+        );
+        await JobLoad.UntilAsync("the last wake", () => Task.FromResult(wakes.Count >= count), token);
+        await stopSecond.CancelAsync();
+        await working;
+        double[] times = [.. wakes.Select(wake => wake.TotalMilliseconds).Order()];
+        return Invariant(
+            $"{count:N0} jobs that wait for a signal, on one member: {without - empty:0} MiB of heap in the store. The worker that began them holds {withFirst - without:0.0} MiB, and a new one adds {withSecond - without:0.0} MiB. With 16 senders, a job wakes {times[count / 2]:0} ms after the call of its signal in the median, and {times[^1]:0} ms at most."
+        );
+    }
+
+    /// <summary>The leader gets kill -9 when a third of the steps is done.</summary>
+    public static async Task<string> ProvisioningsAsync(string root, int count, CancellationToken token)
+    {
+        await using JobsPeer peer = new(root);
+        await peer.StartAsync(token);
+        int victim = await peer.LeaderAsync(token);
+        int other = (victim + 1) % 3;
+        int steps = count * ProvisioningJobs.StepsOfJob;
+        await peer.CallAsync<bool>(other, $"enqueue-provisionings {count}", token);
+        Stopwatch watch = Stopwatch.StartNew();
+        await peer.CallAllAsync<bool>([0, 1, 2], "run-provisionings", token);
+        ProvisioningAudit audit = new(0, 0, 0, 0);
+        async Task<ProvisioningAudit> AuditAsync() =>
+            audit = await peer.CallAsync<ProvisioningAudit>(other, $"audit-provisionings {count}", token);
+        await JobLoad.UntilAsync("a third of the steps", async () => (await AuditAsync()).Steps > steps / 3, token);
+        peer.Node(victim).Kill();
+        long atKill = audit.Steps;
+        await JobLoad.UntilAsync("the end of all provisionings", async () => (await AuditAsync()).Jobs == count, token);
+        return audit.Steps == steps && audit.Twice == 0
+            ? Invariant(
+                $"{audit.Jobs:N0} provisionings of seven steps, with kill -9 of the leader after {atKill:N0} steps: all done after {watch.Elapsed.TotalSeconds:0.0} s. {audit.Steps:N0} steps were recorded, {audit.Twice} twice, and {audit.Takeovers} after a takeover."
+            )
+            : throw new InvalidOperationException($"The audit of the provisionings has failed: {audit}");
+    }
+}
