@@ -299,9 +299,7 @@ internal sealed class HeldJob : IAsyncDisposable
             ValueTask<(TransactionResult?, bool)> Send(long keeper) =>
                 SendAsync([known.Unchanged], JobWrites.Move(Keys, Id, known, next, now, keeper), own, token);
             (TransactionResult? result, bool inDoubt) = await (
-                next is { State: JobState.Done, ExpiresAt: null }
-                    ? SharedLeases.WriteAsync(Store, Keys.Done.Text(""), Worker.Options.KeepDone, Send, token)
-                    : Send(0)
+                next is { State: JobState.Done, ExpiresAt: null } ? WithKeeperAsync(Send, token) : Send(0)
             ).ConfigureAwait(false);
             if (result is not null)
             {
@@ -314,6 +312,23 @@ internal sealed class HeldJob : IAsyncDisposable
                 return (found, next);
             }
         }
+    }
+
+    /// <summary>The grant of the lease for a job that is done is repeated, as the completion itself is.</summary>
+    private ValueTask<T> WithKeeperAsync<T>(Func<long, ValueTask<T>> send, CancellationToken token)
+    {
+        bool isSent = false;
+        ValueTask<T> Send(long keeper)
+        {
+            isSent = true;
+            return send(keeper);
+        }
+
+        return Retries.RunAsync(
+            () => SharedLeases.WriteAsync(Store, Keys.Done.Text(""), Worker.Options.KeepDone, Send, token),
+            (error, _) => !isSent && error.MayRetryIfIdempotent && lease.Lives ? IdempotentRetry.Pause : null,
+            token
+        );
     }
 
     private JobRecord Next(StoredJob known, RunEnd end, DateTimeOffset now)
