@@ -102,11 +102,12 @@ internal static class QueueSurvey
                 .Select(pair => JobRecord.Read(pair.Value)),
         ];
 
-        // No worker may take a job while an earlier one of its order waits.
+        // No worker may take a job while an earlier one of its order waits. One that has run is the first.
         HashSet<string?> heldUp = [.. records.Where(record => record.DueAt > now).Select(record => record.OrderKey)];
         return records
             .Where(record =>
-                record.OrderKey is not { } key || !(heldUp.Contains(key) || store.Get(keys.Order[key]) is not null)
+                record is not { OrderKey: { } key, Worker: null }
+                || !(heldUp.Contains(key) || store.Get(keys.Order[key]) is not null)
             )
             .Select(record => (now - (record.DueSince ?? record.CreatedAt)).TotalSeconds)
             .Append(0)
