@@ -152,18 +152,22 @@ internal sealed class JobKeys
     public KeyRange WakesOf(string id) => KeyRange.Prefix(Wake[id + '\t']);
 
     /// <summary>Timers count whole milliseconds, and never fire early.</summary>
-    public byte[] TimerAt(DateTimeOffset time, string id)
+    /// <param name="time">When.</param>
+    /// <param name="id">The job's id.</param>
+    /// <param name="sequence">Of a job that enters its order then. Such timers sort by their exact time, and by this.</param>
+    public byte[] TimerAt(DateTimeOffset time, string id, long? sequence = null)
     {
         long milliseconds = (time.UtcTicks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond;
-        return Timer[string.Create(CultureInfo.InvariantCulture, $"{milliseconds:D15}/{id}")];
+        string place = sequence is null ? "" : $":{time.UtcTicks:x16}{sequence:x16}";
+        return Timer[string.Create(CultureInfo.InvariantCulture, $"{milliseconds:D15}{place}/{id}")];
     }
 
     /// <summary>Null: no queue wrote this key as a timer.</summary>
-    public (DateTimeOffset Time, string Id)? TimerOf(ReadOnlyMemory<byte> key) =>
-        Timer.IdOf(key) is { Length: > TimeDigits + 1 } text
+    public (DateTimeOffset Time, string Id, bool EntersOrder)? TimerOf(ReadOnlyMemory<byte> key) =>
+        Timer.IdOf(key)?.Split('/', 2) is [{ Length: >= TimeDigits } text, { Length: > 0 } id]
         && long.TryParse(text.AsSpan(0, TimeDigits), NumberStyles.None, CultureInfo.InvariantCulture, out long time)
         && time <= DateTimeOffset.MaxValue.UtcTicks / TimeSpan.TicksPerMillisecond
-            ? (new DateTimeOffset(time * TimeSpan.TicksPerMillisecond, TimeSpan.Zero), text[(TimeDigits + 1)..])
+            ? (new DateTimeOffset(time * TimeSpan.TicksPerMillisecond, TimeSpan.Zero), id, text.Length > TimeDigits)
             : null;
 
     /// <summary>The keys with one prefix, each ending in an id.</summary>

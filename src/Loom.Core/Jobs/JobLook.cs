@@ -30,6 +30,57 @@ internal sealed class JobLook(WorkerParts worker)
         }
     }
 
+    /// <summary>
+    /// Releases delayed jobs that enter an order, in the order of their timers. Each entry waits for the one before it.
+    /// So no job passes an earlier one, whichever worker is faster (J8).
+    /// </summary>
+    public async Task EnterOrdersAsync(IEnumerable<string> ids, DateTimeOffset now, CancellationToken stop)
+    {
+        IEnumerable<Task<StoredJob?>> reads = ids.Select(async id =>
+            (await local.JobAsync(id, [], stop).ConfigureAwait(false)).Job
+        );
+        await InTurnAsync(
+                [
+                    .. (await Task.WhenAll(reads).ConfigureAwait(false))
+                        .OfType<StoredJob>()
+                        .Where(job =>
+                            job.Folder == keys.Parked
+                            && job.Record.Turn == 0
+                            && !job.Record.IsParked(now)
+                            && job.Record.Settled(now).IsOpen
+                        )
+                        .Select(
+                            (job, place) =>
+                                new Transaction(
+                                    [job.Unchanged],
+                                    JobWrites.Move(keys, job.Id, job, job.Record with { Sequence = place }, now),
+                                    []
+                                )
+                        ),
+                ],
+                stop
+            )
+            .ConfigureAwait(false);
+    }
+
+    private async Task InTurnAsync(Transaction[] writes, CancellationToken stop)
+    {
+        try
+        {
+            _ =
+                writes.Length == 0
+                    ? null
+                    : await worker
+                        .Store.TransactAsync(SharedEntries.Together(writes), null, stop)
+                        .ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (writes.Length > 1 && SharedEntries.IsTooLarge(refusal))
+        {
+            await InTurnAsync(writes[..(writes.Length / 2)], stop).ConfigureAwait(false);
+            await InTurnAsync(writes[(writes.Length / 2)..], stop).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>The job is read with its wakes and timers, so it is at least as new as those that are deleted for it.</summary>
     private async Task<bool> TryAsync(string id, KeyRange[] causes, DateTimeOffset now, CancellationToken stop)
     {

@@ -162,7 +162,9 @@ internal static class JobWrites
                 : isParked && job.ReleaseAt < (deadline ?? JobRecord.Never) ? job.ReleaseAt
                 : deadline;
             return new(
-                timer is { } time ? keys.TimerAt(time, id) : null,
+                timer is { } time
+                    ? keys.TimerAt(time, id, isParked && job is { OrderKey: not null, Turn: 0 } ? job.Sequence : null)
+                    : null,
                 isParked && job is { OrderKey: { } key, Turn: > 0 } ? keys.Order[key] : null,
                 job is { State: JobState.Running, ConcurrencyKey: not null } ? keys.SlotOf(job) : null
             );

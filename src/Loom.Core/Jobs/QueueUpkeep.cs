@@ -82,7 +82,12 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
         DateTimeOffset? schedule = await scheduler.FireDueAsync(now, stop).ConfigureAwait(false);
         ILookup<string, ReadOnlyMemory<byte>> timers = await DueTimersAsync(now, stop).ConfigureAwait(false);
         string[] ids = [.. worker.View.TakeToLookAt(MostAtOnce).Union(timers.Select(job => job.Key))];
-        await Task.WhenAll(ids.Select(id => LookAsync(id, [.. timers[id]], now, stop))).ConfigureAwait(false);
+        IEnumerable<string> entering = timers
+            .Where(job => job.Any(key => worker.Keys.TimerOf(key)!.Value.EntersOrder))
+            .Select(job => job.Key);
+        await NoteRefusalAsync(look.EnterOrdersAsync(entering, now, stop)).ConfigureAwait(false);
+        await Task.WhenAll(ids.Select(id => NoteRefusalAsync(look.RunAsync(id, [.. timers[id]], now, stop))))
+            .ConfigureAwait(false);
         if (refusal is { } last && refusedUntil is null)
         {
             worker.Log.TimersRefused(worker.Keys.Queue, last.Message);
@@ -95,11 +100,11 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
             : ((DateTimeOffset?[])[schedule, worker.View.FirstTimer, refusedUntil]).Min();
     }
 
-    private async Task LookAsync(string id, ReadOnlyMemory<byte>[] timers, DateTimeOffset now, CancellationToken stop)
+    private async Task NoteRefusalAsync(Task work)
     {
         try
         {
-            await look.RunAsync(id, timers, now, stop).ConfigureAwait(false);
+            await work.ConfigureAwait(false);
         }
         catch (LoomException exception) when (!QueueWatch.IsMendedByReading(exception))
         {
@@ -125,7 +130,7 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
             cursor = page is { More: true, Pairs: [.., var last] } ? JobReads.After(last.Key) : null;
             foreach (KeyValue pair in page.Pairs)
             {
-                (DateTimeOffset Time, string Id)? timer = keys.TimerOf(pair.Key);
+                (DateTimeOffset Time, string Id, bool)? timer = keys.TimerOf(pair.Key);
                 if (timer?.Time > now)
                 {
                     (cursor, _) = (null, worker.View.NoteTimer(timer.Value.Time));
