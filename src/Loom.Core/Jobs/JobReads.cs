@@ -113,7 +113,12 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         foreach ((JobKeys.Family folder, KeyRange range) in folders.Zip(ranges))
         {
             RangeQuery query = new(range) { Revision = revision };
-            IAsyncEnumerable<KeyValue> pairs = newestFirst ? NewestAsync(query, token) : PairsAsync(query, token);
+
+            // A commit protects only reads in the order of the keys.
+            IAsyncEnumerable<KeyValue> pairs =
+                !newestFirst ? PairsAsync(query, token)
+                : TransactionReads.Current is null ? NewestAsync(query, token)
+                : PairsAsync(query, token).OrderByDescending(pair => pair.ModRevision.Number);
             await AdvanceAsync(folder, pairs.GetAsyncEnumerator(token)).ConfigureAwait(false);
         }
 
