@@ -145,9 +145,11 @@ public sealed partial class LoomJobs
     /// <summary>The enqueue as a value.</summary>
     internal NewJob Prepare<T>(T payload, JobOptions? options)
     {
+        // First, so that a token in place of the payload gets its own advice.
+        ReadOnlyMemory<byte> bytes = ToBytes(payload);
         options = JobKindAttribute.Add<T>(options);
         RequireKnown(options.Kind!);
-        return NewJob.Of(options.Key, options.ToRecord(time.GetUtcNow()), ToBytes(payload));
+        return NewJob.Of(options.Key, options.ToRecord(time.GetUtcNow()), bytes);
     }
 
     /// <summary>A store that has not heard its quorum has only the date of this machine (T6). A job without times needs none.</summary>
