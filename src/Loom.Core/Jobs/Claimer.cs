@@ -36,7 +36,10 @@ internal sealed class Claimer(WorkerParts worker)
                 await self.Lease.LoseAsync("its key has gone").ConfigureAwait(false);
             }
 
-            results = result.Succeeded ? result.Results : [];
+            results =
+                !result.Succeeded ? []
+                : !result.Deduplicated ? result.Results
+                : await Task.WhenAll(taken.Jobs.Select(one => FindAsync(one.Job.Id, result))).ConfigureAwait(false);
             for (int i = 0; i < Math.Min(begun.Count, results.Count); i++)
             {
                 if (results[i] is TransactionResult { Succeeded: true })
@@ -69,6 +72,18 @@ internal sealed class Claimer(WorkerParts worker)
                 }
             }
         }
+    }
+
+    /// <summary>An entry that was sent twice has no results (P2). The job says whether that entry has claimed it.</summary>
+    private async Task<TransactionResult> FindAsync(string id, TransactionResult entry)
+    {
+        KeyValue? pair = await worker
+            .Store.GetAsync(keys.Running[id], ReadConsistency.AtLeast(entry.Revision))
+            .ConfigureAwait(false);
+        return entry with
+        {
+            Succeeded = pair?.CreateRevision == entry.Revision && JobRecord.Read(pair.Value).WorkerId == worker.Id,
+        };
     }
 
     /// <summary>A pause, a new limit and each claim under a limit write a key of the control, and so refuse an older view (J8).</summary>
