@@ -96,15 +96,20 @@ internal sealed partial class JobKindTests
     }
 
     [Test]
-    public async Task A_child_of_a_kind_that_its_host_does_not_know_waits_for_another_host()
+    public async Task A_handler_calls_a_child_of_an_unknown_kind_only_if_it_names_the_queue()
     {
         await using LoomTestStore test = new();
         using IHost host = await StartAsync(test, loom => loom.AddJobHandler<Planner>());
         LoomJobs jobs = host.Services.GetRequiredService<LoomJobs>();
-        await jobs.EnqueueAsync(new CreateVm("a"), new() { Key = "j" });
+        await jobs.EnqueueAsync(new CreateVm("checked"), new() { Key = "a", MaxAttempts = 1 });
+        await jobs.EnqueueAsync(new CreateVm("any"), new() { Key = "b" });
         await test.RunJobsAsync();
 
-        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["j", "j/:delete"]));
+        Assert.That(
+            (await jobs.InfoAsync("a")).Error,
+            Does.Contain("for the kind 'vm.delete'").And.Contain("name the queue in CallAsync")
+        );
+        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["b", "b/:delete"]));
         await host.StopAsync();
     }
 
@@ -233,7 +238,7 @@ internal sealed partial class JobKindTests
     private sealed class Planner : IJobHandler<CreateVm>
     {
         public Task RunAsync(CreateVm payload, JobClaim job, CancellationToken cancellationToken) =>
-            job.CallAsync("delete", new DeleteVm(payload.Name));
+            job.CallAsync("delete", new DeleteVm(payload.Name), queue: payload.Name == "any" ? job.Info.Queue : null);
     }
 
     private sealed class Outer(ConcurrentQueue<string> calls) : IJobMiddleware
