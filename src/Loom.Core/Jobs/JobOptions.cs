@@ -39,7 +39,7 @@ public sealed record JobOptions
     public string? Kind { get; init; }
 
     /// <summary>
-    /// How long the handler may run at a stretch. Then its token is cancelled, and the attempt has failed. Default null:
+    /// How long the handler may run at a stretch. Then its token is cancelled, and the attempt fails when it throws. Default null:
     /// <see cref="JobWorkerOptions.Timeout"/>. At most 40 days.
     /// </summary>
     public TimeSpan? Timeout { get; init; }

@@ -63,7 +63,7 @@ public sealed partial class LoomJobs
         EnqueueAsync(payload, options: null, cancellationToken);
 
     /// <summary>Enqueues many jobs in one transaction: all whose keys are free, or none.</summary>
-    /// <param name="payloads">With the default limits, some 3,000 small ones fit.</param>
+    /// <param name="payloads">With the default limits, some 5,000 small ones fit.</param>
     /// <param name="options">Gives the options of each job, without <see cref="JobOptions.Replace"/>. Default: the defaults.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>Their ids in order, and for each whether its key was free.</returns>

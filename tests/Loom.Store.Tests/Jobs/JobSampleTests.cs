@@ -1,4 +1,3 @@
-using Loom.Store.Jobs;
 using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
@@ -32,7 +31,7 @@ internal sealed class JobSampleTests
         // end
 
         LoomTestProcess victim = test.StartProcess();
-        await using JobWorker doomed = new LoomJobs(victim.Store, "exports").OpenWorker();
+        await using ManualWorker doomed = new LoomJobs(victim.Store, "exports").OpenManualWorker();
         await (await doomed.NextAsync()).HeartbeatAsync(1);
         victim.Kill();
         await test.AdvanceAsync(TimeSpan.FromMinutes(149));
@@ -109,7 +108,7 @@ internal sealed class JobSampleTests
         });
         // end
 
-        await using JobWorker worker = store.Jobs("mail").OpenWorker();
+        await using ManualWorker worker = store.Jobs("mail").OpenManualWorker();
         Assert.That((await worker.NextAsync()).GetPayload<Mail>()!.To, Is.EqualTo("ann@example.com"));
         Assert.That(store.Get<Item>("stock/apple")!.Count, Is.EqualTo(9));
     }
@@ -137,9 +136,9 @@ internal sealed class JobSampleTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        await using JobWorker worker = jobs.OpenWorker();
+        await using ManualWorker worker = jobs.OpenManualWorker();
         await jobs.EnqueueAsync(new Mail("ann"));
-        await using JobClaim job = await worker.NextAsync();
+        JobClaim job = await worker.NextAsync();
         int builds = 0;
         await job.CompleteAsync(async t =>
         {
