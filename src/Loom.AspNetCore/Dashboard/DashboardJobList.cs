@@ -51,7 +51,7 @@ internal static class DashboardJobList
                 .FirstOrDefault(one => DashboardJobs.Text(one) == Given("state"))
                 ?? throw DashboardRefusal.Wrong("The state must be running, waiting, dead, cancelled or done."),
             IdPrefix = call.Text("prefix"),
-            Kind = Given("kind"),
+            Kind = Given("jobKind"),
             Key = Given("key"),
             Error = Given("error"),
         };

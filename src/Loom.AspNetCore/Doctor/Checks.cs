@@ -389,7 +389,7 @@ internal static class Checks
     public static readonly Check JobsDead = Add(
         "jobs-dead",
         "A queue has dead jobs",
-        "These jobs have used up their attempts. Their work is not done, and the store forgets them after some time.",
+        "These jobs have failed for good, or their undo has. Their work is not done, and the store forgets them after some time.",
         "Read their errors: loom jobs list QUEUE --state dead. Mend the cause, and use loom jobs retry. Or forget them: loom jobs purge QUEUE --state dead."
     );
 

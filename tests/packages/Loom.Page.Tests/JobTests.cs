@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
 using Loom.Store;
+using Loom.TestSupport;
 using Microsoft.Playwright;
 using NUnit.Framework;
 using static Loom.Page.Tests.Support.Fleet;
@@ -24,17 +25,29 @@ internal sealed class JobTests : BrowserTest
             Bytes("<b>ann</b>" + new string('x', 300_000)),
             new() { Key = "a/b?c#\u202e", Kind = "Send" }
         );
-        await mail.EnqueueAsync(default, new() { Key = "parked", Delay = TimeSpan.FromDays(1) });
+        await mail.EnqueueAsync(
+            "",
+            new()
+            {
+                Key = "parked",
+                Kind = "Send",
+                Delay = Day,
+            }
+        );
         await mail.SetLimitAsync(3);
-        await using (JobWorker worker = mail.OpenWorker(new() { TimeToLive = TimeSpan.FromHours(1) }))
-        {
-            await using JobClaim job = await worker.ClaimAsync();
-            await job.HeartbeatAsync(Bytes("""{"sent":2}"""));
-            await job.FailAsync("<i>no route</i>\n   at Send()", retry: false);
-        }
+        await RunUntilAsync(
+            mail,
+            status => status.Dead == 1,
+            async (job, token) =>
+            {
+                await job.HeartbeatAsync(Bytes("""{"sent":2}"""), token);
+                await job.FailAsync("<i>no route</i>\n   at Send()", retry: false, token);
+            }
+        );
+        await mail.SetRateAsync(new(100, TimeSpan.FromMinutes(1)));
 
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs");
-        await Expect(Rows("Queues")).ToContainTextAsync("mailactive, at most 3 at once011 dead00");
+        await Expect(Rows("Queues")).ToContainTextAsync("mailactive, at most 3 at once, at most 100 in 60 s011 dead00");
         await Link("1 dead in mail").ClickAsync();
         await Link(@"a/b?c#\xe2\x80\xae").ClickAsync();
         await Expect(Group("Last error")).ToHaveTextAsync("<i>no route</i> at Send()");
@@ -53,40 +66,82 @@ internal sealed class JobTests : BrowserTest
     }
 
     [Test]
-    public async Task An_operator_pages_filters_by_kind_and_tells_scheduled_jobs_from_retrying_ones()
+    public async Task An_operator_pages_from_the_newest_job_filters_and_sees_what_each_waits_for()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
         LoomJobs mail = new(fleet["east1"], "mail");
-        await mail.EnqueueAsync(default, new() { Key = "failed", Kind = "Send" });
-        await using (JobWorker worker = mail.OpenWorker(new() { TimeToLive = Day, RetryPolicy = (_, _) => Day }))
+        await mail.EnqueueAsync(
+            "",
+            new()
+            {
+                Key = "failed",
+                Kind = "Send",
+                OrderKey = "ann",
+            }
+        );
+        await using (new RunningWorker(mail, (_, _) => throw new IOException("no route")))
         {
-            await (await worker.ClaimAsync()).FailAsync("no");
+            await RunningWorker.UntilAsync(mail, "failed", job => job.Error is not null);
         }
 
-        await mail.EnqueueAsync(default, new() { Key = "later", Delay = Day });
-        await mail.EnqueueManyAsync(
-            Enumerable.Range(0, 101).Select(i => (ReadOnlyMemory<byte>.Empty, (JobOptions?)new() { Key = $"{i:D3}" }))
+        await mail.EnqueueAsync(
+            "",
+            new()
+            {
+                Key = "later",
+                Kind = "Sum",
+                Delay = Day,
+            }
         );
+        await mail.EnqueueAsync("", new() { Key = "first", Kind = "Sum" });
+        await EnqueueAsync(mail, 100);
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting");
         await Expect(Rows("Jobs", "a worker")).ToHaveCountAsync(100);
+        await Expect(Link("103 waiting in mail")).ToBeVisibleAsync();
+        await Expect(View).ToContainTextAsync("103 jobs, the newest first.");
         await Link("Next page").ClickAsync();
         await Expect(Rows("Jobs"))
-            .ToHaveTextAsync([new Regex("^100"), new("^failed.*its next attempt"), new("^later.*its time")]);
+            .ToHaveTextAsync([new Regex("^first"), new("^later.*its time"), new("^failed.*its next attempt")]);
         await Expect(Link("Next page")).ToHaveCountAsync(0);
 
-        await Link("scheduled").ClickAsync();
-        await Expect(Rows("Jobs")).ToHaveTextAsync([new Regex("^later")]);
-        await Link("retrying").ClickAsync();
-        await Expect(Rows("Jobs")).ToHaveTextAsync([new Regex("^failed")]);
-        await Link("waiting").ClickAsync();
-        await Expect(Rows("Jobs")).ToHaveCountAsync(100);
-        await Tab.GetByLabel("Only this kind").FillAsync("Send");
-        await Button("Filter").ClickAsync();
-        await Expect(Rows("Jobs")).ToHaveTextAsync([new Regex("^failed")]);
+        foreach (
+            (string label, string text) in ((string, string)[])
+                [("Id begins with", "fa"), ("Kind", "Send"), ("Key", "ann"), ("Error contains", "ROUTE")]
+        )
+        {
+            await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting");
+            await Expect(Rows("Jobs")).ToHaveCountAsync(100);
+            await Tab.GetByLabel(label, new() { Exact = true }).FillAsync(text);
+            await Button("Filter").ClickAsync();
+            await Expect(Rows("Jobs")).ToHaveTextAsync([new Regex("^failed")]);
+        }
+    }
 
-        using Calls calls = new(fleet.Url("east1"));
-        string foreign = $$"""{"queue":"mail","state":"waiting","after":"{{Calls.Base64("a")}}"}""";
-        Assert.That(await calls.StatusAsync("jobs", foreign), Is.EqualTo(HttpStatusCode.BadRequest));
+    [Test]
+    public async Task An_operator_cancels_chosen_rows_that_have_moved_and_then_all_that_match()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        LoomJobs mail = new(fleet["east1"], "mail");
+        await EnqueueAsync(mail, 12);
+        await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting");
+        ILocator Box(string id) => Tab.GetByLabel($"Choose {id}", new() { Exact = true });
+        await Box("2").CheckAsync();
+        await Box("3").CheckAsync();
+        await mail.EnqueueAsync("", new() { Key = "new", Kind = "Send" });
+        await Expect(Box("new")).Not.ToBeCheckedAsync();
+        await Expect(Rows("Jobs").Filter(new() { Has = Tab.Locator(":checked") }).Locator("a"))
+            .ToHaveTextAsync([new Regex("^[23]$"), new("^[23]$")]);
+
+        async Task<bool> AreCancelledAsync(string ids) =>
+            string.Join(' ', await mail.ListAsync(JobState.Cancelled).Select(job => job.Id).Order().ToListAsync())
+            == ids;
+        await ActAsync("Cancel chosen", () => AreCancelledAsync("2 3"), "2 of 2: The job is cancelled");
+        await mail.EnqueueAsync("", new() { Key = "1 of another kind", Kind = "Send" });
+        await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting&prefix=1&jobKind=Sum");
+        await ActAsync("Cancel all that match", () => AreCancelledAsync("1 10 11 2 3"), "(now 3)");
+        await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=cancelled");
+        await Box("10").CheckAsync();
+        await ActAsync("Retry chosen", () => AreCancelledAsync("1 11 2 3"));
     }
 
     [TestCase("Retry all dead jobs", 2)]
@@ -95,25 +150,57 @@ internal sealed class JobTests : BrowserTest
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
         LoomJobs mail = new(fleet["east1"], "mail");
-        await using JobWorker worker = mail.OpenWorker(new() { TimeToLive = Day });
-        for (int i = 0; i < 2; i++)
-        {
-            await mail.EnqueueAsync(default);
-            await (await worker.ClaimAsync()).FailAsync("no", retry: false);
-        }
-
+        await EnqueueAsync(mail, 2);
+        await RunUntilAsync(
+            mail,
+            status => status.Dead == 2,
+            (job, token) => job.FailAsync("no", false, token).AsTask()
+        );
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=dead");
         await Expect(Rows("Jobs")).ToHaveCountAsync(2);
         await ActAsync(button, async () => await mail.GetStatusAsync() == new JobQueueStatus { Waiting = waiting });
     }
 
     [Test]
-    public async Task An_operator_runs_a_schedule_now_unless_it_skips_for_its_last_job()
+    public async Task Workers_of_one_name_are_listed_each_with_its_kinds_and_jobs()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
         LoomJobs mail = new(fleet["east1"], "mail");
-        JobSchedule before = await mail.ScheduleAsync("year", "@yearly", Bytes("all"), new() { SkipIfRunning = true });
+        RunningWorker Start(string kind) =>
+            new(
+                mail,
+                (_, token) => Task.Delay(Timeout.Infinite, token),
+                new()
+                {
+                    Kinds = [kind],
+                    TimeToLive = Day,
+                    DrainTimeout = default,
+                }
+            );
+        await using RunningWorker sends = Start("Send"),
+            sums = Start("Sum");
+        await mail.EnqueueAsync("", new() { Kind = "Send" });
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs");
+        await Expect(Rows("Workers", $":{Environment.ProcessId}east")).ToHaveCountAsync(2);
+        await Expect(Rows("Workers", "Send1")).ToContainTextAsync("east1@east");
+        await Expect(Rows("Workers", "Sum0")).ToContainTextAsync("east1@east");
+    }
+
+    [Test]
+    public async Task An_operator_pauses_a_schedule_and_runs_it_now_unless_it_skips_for_its_last_job()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        LoomJobs mail = new(fleet["east1"], "mail");
+        JobSchedule before = await mail.ScheduleAsync(
+            "year",
+            "@yearly",
+            Bytes("all"),
+            new() { Kind = "Sum", SkipIfRunning = true }
+        );
+        await Tab.GotoAsync(fleet.Url("east1") + "#/jobs");
+        await ActAsync("Pause schedule", async () => (await mail.ListSchedulesAsync())[0].IsPaused);
+        await Expect(Rows("Schedules")).ToContainTextAsync("paused");
+        await ActAsync("Resume schedule", async () => !(await mail.ListSchedulesAsync())[0].IsPaused);
         await ActAsync("Run now", async () => (await mail.GetStatusAsync()).Waiting == 1);
 
         JobSchedule after = (await mail.ListSchedulesAsync()).Single();
@@ -124,75 +211,88 @@ internal sealed class JobTests : BrowserTest
     }
 
     [Test]
-    public async Task A_graph_is_drawn_from_left_to_right_and_a_huge_one_is_cut()
+    public async Task A_timeline_has_steps_children_waits_and_undos_and_a_retry_says_what_it_will_do()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
         await using Sample sample = await Sample.AddAsync(fleet["east1"]);
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-7");
-        await Expect(View).ToContainTextAsync("1 of 6 steps done");
-        ILocator Box(string name) => Group("Picture of the graph").Locator("g", new() { HasText = name });
-        async Task<float> LeftAsync(string name) => (await Box(name).BoundingBoxAsync())!.X;
-        float[] lefts =
-        [
-            await LeftAsync("network"),
-            await LeftAsync("vm-1"),
-            await LeftAsync("dns"),
-            await LeftAsync("on-failure"),
-        ];
-        Assert.That(lefts, Is.Ordered.And.Unique);
-        Assert.That(await LeftAsync("vm-2"), Is.EqualTo(lefts[1]).Within(1));
-        await Box("network").ClickAsync();
-        await Expect(Group("Result")).ToHaveTextAsync("10.0.0.0/24");
+        await Expect(View).ToContainTextAsync("The undo has failed.");
+        await Expect(Rows("Timeline"))
+            .ToHaveTextAsync([
+                new Regex(@"^networkstepdone\d{4}-.*\d m?s1–$"),
+                new("^vm-.childdone"),
+                new("^vm-.childdone"),
+                new("^dnsstepfailed.*The zone is full.$"),
+                new("^vm-.undodone"),
+                new("^vm-.undodone"),
+                new("^networkundofailed.*The network is in use.$"),
+            ]);
 
-        JobGraph huge = new();
-        for (int i = 0; i < 150; i++)
-        {
-            huge.Add($"{i:D3}", default);
-        }
+        await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-8");
+        await Expect(View).ToContainTextAsync("Waits forsignal 'approve'");
+        await Expect(Rows("Timeline").Last).ToContainTextAsync("approvesignalwaiting until");
+        await Link("vm-1").ClickAsync();
+        await Expect(Group("Result")).ToHaveTextAsync("10.0.0.7");
+        await Expect(Link("cluster-8")).ToBeVisibleAsync();
 
-        await new LoomJobs(fleet["east1"], "bulk").EnqueueAsync(huge, new() { Key = "huge" });
-        await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=bulk&id=huge");
-        await Expect(View).ToContainTextAsync("0 of 150 steps done");
-        await Expect(Rows("Steps")).ToHaveCountAsync(100);
-        await Expect(View.Locator("svg")).ToHaveCountAsync(0);
+        using Calls calls = new(fleet.Url("east1"));
+        async Task<string?> EffectAsync(string id) =>
+            (string?)
+                (await calls.AskAsync("steer", $$"""{"action":"retry","queue":"provision","id":"{{id}}"}"""))["effect"];
+        Assert.That(await EffectAsync("cluster-6"), Does.Contain("begins anew"));
+        Assert.That(await EffectAsync("cluster-7"), Does.StartWith("Only the undo is repeated."));
+        Assert.That(await EffectAsync("cluster-8"), Does.Contain("due at once"));
     }
 
     [Test]
-    public async Task A_dead_job_is_listed_behind_more_ended_jobs_than_a_search_reads()
+    public async Task A_long_timeline_is_cut_and_keeps_the_step_that_has_failed()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        LoomJobs bulk = new(fleet["east1"], "bulk");
+        await EnqueueAsync(bulk, 1);
+        await RunUntilAsync(
+            bulk,
+            status => status.Dead == 1,
+            async (job, _) =>
+            {
+                await Task.WhenAll(
+                    Enumerable.Range(0, 249).Select(i => job.StepAsync($"{i}", _ => Task.CompletedTask))
+                );
+                await job.StepAsync("last", token => job.FailAsync("no", retry: false, token).AsTask());
+            }
+        );
+        await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=bulk&id=0");
+        await Expect(View).ToContainTextAsync("200 of 250 steps");
+        await Expect(Rows("Timeline")).ToHaveCountAsync(200);
+        await Expect(Rows("Timeline").Last).ToContainTextAsync("laststepfailed");
+    }
+
+    [Test]
+    public async Task A_search_stops_among_many_jobs_and_says_so_and_a_state_or_a_prefix_reaches_further()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
         LoomJobs mail = new(fleet["east1"], "mail");
-        byte[] done = Bytes("""{"state":"Done"}""");
-        await Task.WhenAll(
-            Enumerable
-                .Range(0, 20_100)
-                .Chunk(100)
-                .Select(some =>
-                    fleet["east1"]
-                        .TransactAsync(
-                            new Transaction(
-                                [],
-                                [.. some.Select(i => new PutOperation(Bytes($"loom/jobs/mail/ended/{i}"), done))],
-                                []
-                            )
-                        )
-                        .AsTask()
-                )
-        );
-        await mail.EnqueueAsync(default, new() { Key = "z" });
-        await using JobWorker worker = mail.OpenWorker(new() { TimeToLive = TimeSpan.FromHours(1) });
-        await using JobClaim job = await worker.ClaimAsync();
-        await job.FailAsync("no", retry: false);
+        await mail.EnqueueAsync("", new() { Key = "old", Kind = "Send" });
+        await mail.EnqueueAsync("", new() { Key = "z", Kind = "Send" });
+        await mail.CancelAsync("z");
+        await EnqueueAsync(mail, 20_100);
 
         using Calls calls = new(fleet.Url("east1"));
-        JsonNode list = await calls.AskAsync("jobs", """{"queue":"mail","state":"dead"}""");
-        Assert.That(list["rows"]!.AsArray().Select(row => (string?)row!["id"]), Is.EqualTo((string[])["z"]));
+        async Task<(string, bool)> SearchAsync(string filter)
+        {
+            JsonNode list = await calls.AskAsync("jobs", $$"""{"queue":"mail","jobKind":"Send",{{filter}}}""");
+            return (string.Join(' ', list["rows"]!.AsArray().Select(row => (string?)row!["id"])), (bool)list["isCut"]!);
+        }
 
-        // The next page goes on with the search, and does not find the job again.
-        list = await calls.AskAsync("jobs", $$"""{"queue":"mail","state":"dead","after":"{{list["next"]}}"}""");
-        Assert.That((list["rows"]!.AsArray().Count, list["next"]), Is.EqualTo((0, (JsonNode?)null)));
+        Assert.That(await SearchAsync("\"state\":\"waiting\""), Is.EqualTo(("", true)));
+        Assert.That(await SearchAsync("\"state\":\"waiting\",\"prefix\":\"o\""), Is.EqualTo(("old", false)));
+        Assert.That(await SearchAsync("\"state\":\"cancelled\""), Is.EqualTo(("z", false)));
     }
 
+    [TestCase("""{"action":"cancel","queue":"mail","id":"later\nnone","apply":true}""", HttpStatusCode.NotFound)]
+    [TestCase("""{"action":"cancel-all","queue":"mail","apply":true}""", HttpStatusCode.BadRequest)]
+    [TestCase("""{"action":"delete-all","queue":"mail","state":"waiting","apply":true}""", HttpStatusCode.BadRequest)]
+    [TestCase("""{"action":"pause-schedule","queue":"mail","id":"none","apply":true}""", HttpStatusCode.NotFound)]
     [TestCase("""{"action":"retry","queue":"mail","id":"now","apply":true}""", HttpStatusCode.Conflict)]
     [TestCase("""{"action":"cancel","queue":"mail","id":"none","apply":true}""", HttpStatusCode.NotFound)]
     [TestCase("""{"action":"cancel","queue":"mail","apply":true}""", HttpStatusCode.BadRequest)]
@@ -205,13 +305,36 @@ internal sealed class JobTests : BrowserTest
         await using Sample sample = await Sample.AddAsync(fleet["east1"]);
         using Calls calls = new(fleet.Url("east1"));
         Assert.That(await calls.StatusAsync("steer", body), Is.EqualTo(status));
+        Assert.That(
+            await new LoomJobs(fleet["east1"], "mail").GetStatusAsync(),
+            Is.EqualTo(new JobQueueStatus { Waiting = 1, Running = 1 })
+        );
+    }
+
+    private static async Task EnqueueAsync(LoomJobs queue, int count)
+    {
+        foreach (int[] some in Enumerable.Range(0, count).Chunk(1000))
+        {
+            await queue.EnqueueManyAsync(some, i => new() { Key = $"{i}", Kind = "Sum" });
+        }
+    }
+
+    private static async Task RunUntilAsync(
+        LoomJobs queue,
+        Func<JobQueueStatus, bool> isReached,
+        Func<JobClaim, CancellationToken, Task> handler
+    )
+    {
+        await using RunningWorker worker = new(queue, handler, new() { TimeToLive = Day });
+        await Wait.UntilAsync(() => queue.GetStatusAsync().AsTask(), isReached, status => $"{status}");
     }
 
     /// <summary>The dry run changes nothing, and Apply does.</summary>
-    private async Task ActAsync(string button, Func<Task<bool>> isDone)
+    private async Task ActAsync(string button, Func<Task<bool>> isDone, string effect = "")
     {
         await Button(button).ClickAsync();
         await Expect(Button("Apply")).ToBeVisibleAsync();
+        await Expect(Tab.Locator("dialog")).ToContainTextAsync(effect);
         Assert.That(await isDone(), Is.False, button);
         await Button("Apply").ClickAsync();
         await Expect(Tab.Locator("dialog")).ToContainTextAsync("Done.");

@@ -76,14 +76,14 @@ internal sealed class ScreenshotTests : BrowserTest
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
         await using Sample sample = await Sample.AddAsync(fleet["east1"]);
-        await Tab.SetViewportSizeAsync(1280, 700);
+        await Tab.SetViewportSizeAsync(1280, 900);
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?queue=provision&state=dead");
         await Expect(Group("Jobs")).ToBeVisibleAsync();
         await ShootAsync("page-jobs");
         await Tab.SetViewportSizeAsync(1280, 900);
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-7");
-        await Expect(Group("Steps")).ToBeVisibleAsync();
-        await ShootAsync("page-graph");
+        await Expect(Group("Timeline")).ToBeVisibleAsync();
+        await ShootAsync("page-timeline");
     }
 
     private Task<byte[]> ShootAsync(string name) =>

@@ -30,6 +30,7 @@ internal sealed class UserTests : BrowserTest
             "queues",
             "jobs",
             "schedules",
+            "workers",
             "job",
             "steer",
             "events",

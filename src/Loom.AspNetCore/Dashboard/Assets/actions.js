@@ -59,7 +59,7 @@ export function set({ name, value, allowed }) {
 
 /** There is nothing to choose, so the dry run begins at once. */
 export function steer(title, request) {
-  open(title, { kind: "steer", ...request }, [], (_, { effect }) => note("plain", effect));
+  open(title, { kind: "steer", ...request }, [], (_, { effect }) => effect.split("\n").map((line) => note("plain", line)));
 }
 
 function open(title, fixed, fields, describe = plan) {

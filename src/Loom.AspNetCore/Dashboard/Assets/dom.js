@@ -43,6 +43,8 @@ export function patch(parent, children) {
 function patchElement(old, next) {
   for (const name of old.getAttributeNames()) if (!next.hasAttribute(name)) old.removeAttribute(name);
   for (const { name, value } of next.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  // After a click the attribute no longer decides, and the row of a box may have moved.
+  if (old.type === "checkbox") old.checked = next.checked;
   for (const handler of HANDLERS) old[handler] = next[handler];
   patch(old, [...next.childNodes]);
 }

@@ -24,3 +24,5 @@ export const duration = known((seconds) => {
   ].find(([unit]) => seconds >= 2 * unit) ?? [1, "s"];
   return `${count(Math.floor(seconds / unit))} ${name}`;
 });
+
+export const span = known((ms) => (ms < 120_000 ? (ms ? millis(ms) : "<1 ms") : duration(ms / 1000)));

@@ -1,11 +1,10 @@
-// One job: its state, its data, and the steps of a graph.
+// One job: its state, its data, and its timeline.
 import { h, card, table, heading, route, badge, note } from "./dom.js";
-import { count, moment, plural, size } from "./format.js";
+import { count, moment, plural, size, span } from "./format.js";
 import { call } from "./api.js";
 import { fromBase64, toBase64, linesOf } from "./bytes.js";
 import { listing } from "./key.js";
-import { picture } from "./graph.js";
-import { TONES, action, attempts, jobLink, visible } from "./jobs.js";
+import { TONES, action, attempts, jobLink, undoOf, visible, waitsFor } from "./jobs.js";
 
 export const job = ({ queue = "", id = "" }) => ({
   title: "Job",
@@ -16,7 +15,8 @@ export const job = ({ queue = "", id = "" }) => ({
     h("p.crumbs", h("a", { href: route("jobs", { queue }) }, `Jobs of ${visible(queue)}`)),
   ],
   body: (job) => [
-    job.steps && steps(queue, job),
+    advice(job),
+    job.steps.total !== 0 && timeline(job),
     job.failures.length > 0 && failures(job),
     h(
       "div.halves",
@@ -32,6 +32,13 @@ export const job = ({ queue = "", id = "" }) => ({
   ],
 });
 
+function advice({ state, endsAs, awaitsUndo }) {
+  if (!awaitsUndo) return null;
+  return endsAs
+    ? note("bad", h("b", "The undo has failed. "), "What the job has done may still exist. A retry repeats only the undo.")
+    : note("warn", `This job is ${state}, and its steps are not undone. A retry lets it go on. A cancel undoes them.`);
+}
+
 function textOf(text) {
   const bytes = new TextEncoder().encode(text.replaceAll("\r\n", "\n"));
   return { value: toBase64(bytes), size: bytes.length };
@@ -39,15 +46,18 @@ function textOf(text) {
 
 function facts(queue, job) {
   const rows = [
-    ["State", badge(TONES[job.state], job.state)],
+    ["State", [badge(TONES[job.state], job.state), " ", undoOf(job)]],
+    ["Waits for", job.state === "waiting" && waitsFor(job)],
     ["Kind", job.kind && visible(job.kind)],
-    ["Step of", job.graph && jobLink(queue, job.graph)],
-    ["Attempts", !job.steps && attempts(job)],
+    ["Child of", job.parent && job.parentQueue && jobLink(job.parentQueue, job.parent)],
+    ["Attempts", attempts(job)],
     ["Worker", job.worker && visible(job.worker)],
     ["Priority", job.priority !== 0 && count(job.priority)],
+    ["Order key", job.orderKey && visible(job.orderKey)],
     ["Concurrency key", job.concurrencyKey && visible(job.concurrencyKey)],
     ["Created", moment(job.created)],
     ["Due", job.due && moment(job.due)],
+    ["Deadline", job.deadline && moment(job.deadline)],
     ["Ended", job.ended && moment(job.ended)],
   ];
   const request = (name) => ({ action: name, queue, id: job.id });
@@ -61,7 +71,7 @@ function facts(queue, job) {
       "div.foot",
       ["dead", "cancelled"].includes(job.state) && action("Retry", request("retry")),
       job.state === "waiting" && job.due > Date.now() && action("Run now", request("retry")),
-      ["waiting", "running"].includes(job.state) && action("Cancel job", request("cancel")),
+      !job.endsAs && (!job.ended || (job.awaitsUndo && !job.parent)) && action("Cancel job", request("cancel")),
     ),
   );
 }
@@ -93,29 +103,58 @@ function value(title, data) {
   );
 }
 
-function steps(queue, { steps: { rows, total, done } }) {
-  if (total == null) return note("warn", "This graph is too large for the page. Run: loom jobs show");
-  const isWhole = rows.length === total;
-  const columns = [
-    ["Step", (step) => jobLink(queue, step.id, step.name)],
-    ["State", (step) => badge(TONES[step.state], step.state)],
-    ["Kind", (step) => visible(step.kind ?? "–")],
-    ["Attempts", attempts, "number"],
-    isWhole && ["After", (step) => step.after.map((i) => visible(rows[i].name)).join(", ") || "–", "key"],
-    ["Last error", (step) => visible(step.error ?? "–"), "key"],
+const UNDO = { running: "waiting", failed: "dead", done: "done" };
+
+/** An undo is a line of its own, after all steps. A job records only the end of an undo. */
+function linesOfSteps(steps) {
+  const undos = steps
+    .filter(({ undo }) => UNDO[undo])
+    .map((step) => ({ ...step, kind: "undo", state: UNDO[step.undo], started: step.undone, ended: step.undone }))
+    .reverse()
+    .sort((a, b) => (a.ended ?? Number.MAX_VALUE) - (b.ended ?? Number.MAX_VALUE));
+  const isOfUndo = ({ state, undo }) => state === "done" && ["running", "failed"].includes(undo);
+  return [
+    ...steps.map((step) => (isOfUndo(step) ? { ...step, error: null, due: null } : step)),
+    ...undos.map((undo) => (undo.state === "done" ? { ...undo, error: null } : undo)),
   ];
-  const boxes = rows.map(({ id, name, state, after }) => ({
-    label: visible(name),
-    state,
-    after,
-    tone: TONES[state],
-    href: route("job", { queue, id }),
-  }));
+}
+
+function timeline({ id, ended, steps: { rows, total, problem } }) {
+  if (problem) return note("warn", visible(problem));
+  const lines = linesOfSteps(rows);
+  const endOf = (line) => line.ended ?? ended ?? Date.now();
+  const first = Math.min(...rows.map((line) => line.started));
+  const whole = Math.max(1, ...lines.map((line) => endOf(line) - first));
+  const tone = (line) => (line.state === "waiting" ? "lead" : TONES[line.state]);
+  const took = (line) => Math.max(0, endOf(line) - line.started);
+  const bar = (line) =>
+    line.started &&
+    h(
+      `svg.span.${tone(line)}`,
+      { "aria-hidden": "true" },
+      h("rect", { x: `${(98 * (line.started - first)) / whole}%`, width: `${2 + (98 * took(line)) / whole}%`, height: 12, rx: 2 }),
+    );
+  const state = (line) =>
+    line.state === "waiting" && ended
+      ? badge("plain", "stopped")
+      : [
+          badge(tone(line), line.state === "dead" ? "failed" : line.state),
+          line.state === "waiting" && line.due && ` until ${moment(line.due)}`,
+        ];
+  const columns = [
+    ["Name", (line) => (line.queue ? jobLink(line.queue, `${id}/:${line.name}`, line.name) : h("span.code", visible(line.name)))],
+    ["Kind", (line) => line.kind],
+    ["State", state],
+    ["Start", (line) => `${line.kind === "undo" && line.ended ? "ended " : ""}${moment(line.started)}`],
+    ["Duration", (line) => (line.kind === "undo" ? "–" : span(took(line))), "number"],
+    ["Time", bar],
+    ["Attempts", (line) => (line.kind === "step" ? count(line.attempts) : "–"), "number"],
+    ["Last error", (line) => visible(line.error ?? "–"), "prose"],
+  ];
   return card(
-    `${count(done)} of ${plural(total, "step")} done`,
-    isWhole && total > 0 && picture(boxes),
-    table("Steps", columns.filter(Boolean), rows, "The graph has no steps."),
-    !isWhole &&
-      h("p.foot", `Too many steps for a picture. These are ${rows.length}, dead ones first. For all, run: loom jobs show`),
+    "Timeline",
+    table("Timeline", columns, lines),
+    rows.length < total &&
+      h("p.foot", `These are ${rows.length} of ${plural(total, "step")}: first those that failed or wait. For all, run: loom jobs show`),
   );
 }

@@ -1,6 +1,6 @@
 // The queues, who runs their jobs, and the schedules and jobs of one queue.
 import { h, card, table, heading, route, badge, field, form } from "./dom.js";
-import { count, clock, moment } from "./format.js";
+import { count, clock, moment, plural, span } from "./format.js";
 import { call } from "./api.js";
 import { cluster } from "./cluster.js";
 import { show } from "./bytes.js";
@@ -8,20 +8,30 @@ import { steer } from "./actions.js";
 
 export const TONES = { running: "lead", waiting: "plain", dead: "bad", cancelled: "warn", done: "good" };
 const STATES = Object.keys(TONES);
-// Scheduled and retrying jobs are among the waiting ones.
-const LISTS = ["running", "waiting", "scheduled", "retrying", "dead", "cancelled", "done"];
-const WAITS = { retry: "its next attempt", time: "its time", steps: "other steps", worker: "a worker" };
+// The dialog of an action has a field "kind" of its own.
+const FILTERS = { prefix: "Id begins with", jobKind: "Kind", key: "Key", error: "Error contains" };
 
 /** Applications choose ids, kinds and errors. Invisible letters in them become escapes, as in keys. */
 export const visible = (text) => show(new TextEncoder().encode(text));
 export const jobLink = (queue, id, text = id) => h("a.code", { href: route("job", { queue, id }) }, visible(text));
-export const attempts = (job) =>
-  job.isGraph ? "–" : [job.takeovers > 0 && [badge("warn", "taken over"), " "], `${job.attempts} of ${job.maxAttempts}`];
-export const action = (text, request) =>
-  cluster.now.root &&
-  h("button", { type: "button", onclick: () => steer(`${text}: ${visible(request.id ?? request.queue)}`, request) }, text);
+export const attempts = (job) => [
+  job.takeovers > 0 && [badge("warn", "taken over"), " "],
+  `${job.attempts} of ${job.maxAttempts}`,
+];
+export const action = (text, request, subject = visible(request.id ?? request.queue), disabled = false) =>
+  cluster.now.root && h("button", { type: "button", disabled, onclick: () => steer(`${text}: ${subject}`, request) }, text);
+export const undoOf = ({ state, endsAs, isUndone }) =>
+  endsAs
+    ? badge(...(state === "dead" ? ["bad", "undo failed"] : ["warn", "being undone"]))
+    : isUndone && badge("plain", "undone");
 
-export const jobs = ({ queue, state = "running", kind, after }) => ({
+export function waitsFor(job) {
+  if (job.waitsFor) return visible(job.waitsFor);
+  if (job.due > Date.now()) return job.attempts > 0 ? "its next attempt" : "its time";
+  return job.orderKey || job.concurrencyKey ? "a worker, or other jobs of its key" : "a worker";
+}
+
+export const jobs = ({ queue, state = "running", prefix, jobKind, key, error, skip }, draw) => ({
   title: "Jobs",
   every: 2000,
   load: async () => {
@@ -32,8 +42,9 @@ export const jobs = ({ queue, state = "running", kind, after }) => ({
     const name = queue ?? queues.rows[0]?.name;
     if (!name) return { queues };
     const chosen = queues.rows.find((row) => row.name === name) ?? (await call("queues", { queue: name })).rows[0];
-    const list = await call("jobs", { queue: name, state, kind, after });
-    return { queues, chosen, list, schedules: chosen.schedules > 0 && (await call("schedules", { queue: name })) };
+    const list = await call("jobs", { queue: name, state, prefix, jobKind, key, error, skip: +skip || 0 });
+    const schedules = chosen.schedules > 0 && (await call("schedules", { queue: name }));
+    return { queues, chosen, list, schedules, workers: await call("workers", { queue: name }) };
   },
   head: () => heading("Jobs", "When a worker dies, its lease ends, and other workers take its jobs over."),
   help: () =>
@@ -43,45 +54,61 @@ export const jobs = ({ queue, state = "running", kind, after }) => ({
       field("Queue", { name: "queue" }),
       h("button", "Show"),
     ),
-  body: ({ queues, chosen, list, schedules }) => [
-    queueCard(queues),
-    chosen && jobCard(chosen, { state, kind, after }, list),
-    schedules && scheduleCard(chosen.name, schedules),
-    workerCard(),
-  ],
+  marked: new Set(),
+  body({ queues, chosen, list, schedules, workers }) {
+    return [
+      queueCard(queues),
+      chosen && jobCard(chosen, { state, prefix, jobKind, key, error }, skip, list, this.marked, draw),
+      schedules && scheduleCard(chosen.name, schedules),
+      workers && workerCard(chosen.name, workers),
+    ];
+  },
 });
 
-function jobCard(chosen, { state, kind, after }, list) {
-  const queue = chosen.name;
-  const hasEnded = ["dead", "cancelled", "done"].includes(state);
+function jobCard({ name: queue, paused }, filter, skip, list, marked, draw) {
+  const { state } = filter;
+  const verb = { running: "Cancel", waiting: "Cancel", dead: "Retry", cancelled: "Retry" }[state];
+  const mark = ({ id }) =>
+    h("input", {
+      type: "checkbox",
+      "aria-label": `Choose ${visible(id)}`,
+      checked: marked.has(id),
+      onchange: () => (marked.delete(id) || marked.add(id), draw()),
+    });
   const columns = [
-    ["Job", (job) => jobLink(queue, job.id)],
+    verb && cluster.now.root && ["Choose", mark],
+    ["Job", (job) => [jobLink(queue, job.id), undoOf(job) && [" ", undoOf(job)]]],
     ["Worker", (job) => visible(job.worker ?? "–")],
     ["Attempts", attempts, "number"],
-    ["Kind", (job) => [job.kind ? visible(job.kind) : !job.isGraph && "–", job.isGraph && [" ", badge("plain", "graph")]]],
+    ["Kind", (job) => visible(job.kind ?? "–")],
     ["Created", (job) => moment(job.created)],
-    state === "waiting" && ["Waits for", (job) => WAITS[job.waitsFor]],
-    hasEnded
-      ? ["Ended", (job) => moment(job.ended)]
-      : ["Due", (job) => (job.due > Date.now() + 43_200_000 ? moment : clock)(job.due)],
+    state === "waiting" && ["Waits for", waitsFor, "prose"],
+    state === "waiting" && ["Due", (job) => (job.due > Date.now() + 43_200_000 ? moment : clock)(job.due)],
+    verb !== "Cancel" && ["Ended", (job) => moment(job.ended)],
     ["Last error", (job) => visible(job.error ?? "–"), "prose"],
   ];
-  const address = (changes) => route("jobs", { queue, state, kind, ...changes });
+  const address = (changes) => route("jobs", { queue, ...filter, ...changes });
   const choice = (one) => h("a", { href: address({ state: one }), "aria-current": one === state && "true" }, one);
-  const empty = list.next
-    ? "None was found among 20,000 jobs. The next page searches further."
-    : kind || after
-      ? "No such job was found."
-      : `No job is ${state}.`;
+  const isSearch = filter.jobKind || filter.key || filter.error;
+  const isFiltered = isSearch || filter.prefix;
+
+  // A job that has left the list is no longer chosen.
+  const ids = list.rows.map(({ id }) => id).filter((id) => marked.has(id));
+  const onAll = (text) =>
+    action(`${text} all ${isFiltered ? "that match" : `${state} jobs`}`, { action: `${text.toLowerCase()}-all`, queue, ...filter });
   return card(
     `Jobs of ${visible(queue)}`,
-    h("div.heading", h("div.choices", LISTS.map(choice)), h("div.links", queueActions(chosen, state === "dead" && !kind))),
+    h(
+      "div.heading",
+      h("div.choices", STATES.map(choice)),
+      paused ? action("Resume queue", { action: "resume", queue }) : action("Pause queue", { action: "pause", queue }),
+    ),
     h(
       "div.heading",
       form(
-        "form.search",
+        "form.search.filters",
         (fields) => (location.hash = address(fields)),
-        field("Only this kind", { name: "kind", value: kind }),
+        Object.entries(FILTERS).map(([name, label]) => field(label, { name, value: filter[name] })),
         h("button", "Filter"),
       ),
       form(
@@ -91,35 +118,42 @@ function jobCard(chosen, { state, kind, after }, list) {
         h("button", "Show"),
       ),
     ),
-    table("Jobs", columns.filter(Boolean), list.rows, empty),
+    table("Jobs", columns.filter(Boolean), list.rows, isFiltered || skip ? "No such job was found." : `No job is ${state}.`),
     h(
       "div.foot",
-      after && h("a", { href: address() }, "First page"),
-      list.next && h("a", { href: address({ after: list.next }) }, "Next page"),
+      verb &&
+        list.total > 0 && [
+          action(`${verb} chosen`, { action: verb.toLowerCase(), queue, id: ids.join("\n") }, plural(ids.length, "job"), !ids.length),
+          onAll(verb),
+          verb === "Retry" && onAll("Delete"),
+        ],
+      list.total > 0 &&
+        h(
+          "span",
+          `${isSearch ? "Among " : ""}${plural(list.total, "job")}, `,
+          list.isNewestFirst ? "the newest first." : "by id: there are too many to sort.",
+          list.isCut && " The page reads no further. Give the start of an id, or run: loom jobs list",
+        ),
+      skip && h("a", { href: address() }, "First page"),
+      list.next && h("a", { href: address({ skip: list.next }) }, "Next page"),
     ),
   );
 }
 
-/** The actions on dead jobs take all kinds, so they must not stand beside a list of one kind. */
-function queueActions({ name: queue, paused, dead }, listsAllDead) {
-  return [
-    listsAllDead &&
-      dead > 0 && [
-        action("Retry all dead jobs", { action: "retry-dead", queue }),
-        action("Delete all dead jobs", { action: "delete-dead", queue }),
-      ],
-    paused ? action("Resume queue", { action: "resume", queue }) : action("Pause queue", { action: "pause", queue }),
-  ];
-}
-
 function scheduleCard(queue, { rows, more }) {
+  const actions = ({ name: id, paused }) =>
+    h(
+      "div.links",
+      action("Run now", { action: "trigger", queue, id }),
+      action(`${paused ? "Resume" : "Pause"} schedule`, { action: paused ? "resume-schedule" : "pause-schedule", queue, id }),
+    );
   const columns = [
     ["Schedule", ({ name }) => visible(name)],
     ["When", ({ cron, zone }) => visible(`${cron} (${zone})`)],
     ["Kind", ({ kind }) => visible(kind ?? "–")],
-    ["Next", ({ next }) => moment(next)],
+    ["Next", ({ next, paused }) => (paused ? badge("warn", "paused") : moment(next))],
     ["Last job", ({ last }) => (last ? jobLink(queue, last) : "–")],
-    cluster.now.root && ["Action", ({ name }) => action("Run now", { action: "trigger", queue, id: name })],
+    cluster.now.root && ["Action", actions],
   ];
   return card(
     `Schedules of ${visible(queue)}`,
@@ -134,9 +168,10 @@ function queueCard({ rows, more }) {
     const link = { href: route("jobs", { queue: queue.name, state }), "aria-label": `${text} ${state} in ${queue.name}` };
     return queue[state] > 0 ? h("a.count", link, state === "dead" ? badge("bad", `${text} dead`) : text) : text;
   };
-  const status = ({ paused, stalled, limit }) => [
+  const status = ({ paused, stalled, limit, rate, period }) => [
     paused ? badge("warn", "paused") : stalled ? badge("bad", "no worker takes its jobs") : "active",
     limit != null && `, at most ${count(limit)} at once`,
+    rate != null && `, at most ${count(rate)} in ${span(period)}`,
   ];
   const columns = [
     ["Queue", ({ name }) => h("a", { href: route("jobs", { queue: name }) }, visible(name))],
@@ -151,12 +186,19 @@ function queueCard({ rows, more }) {
   );
 }
 
-function workerCard() {
-  const workers = Object.entries(cluster.now.workers ?? {}).sort(([a], [b]) => a.localeCompare(b));
-  const max = Math.max(1, ...workers.map(([, running]) => running));
+function workerCard(queue, { rows, more }) {
+  const text = (name, absent) => (worker) => visible(worker[name] || absent);
   const columns = [
-    ["Worker", ([name]) => visible(name)],
-    ["Running jobs", ([name, value]) => [h("meter", { value, max, "aria-label": `Jobs of ${name}` }), ` ${value}`]],
+    ["Worker", text("name", "–")],
+    ["Process", text("process", "–")],
+    ["Datacenter", text("datacenter", "–")],
+    ["Version", text("version", "–"), "key"],
+    ["Kinds", text("kinds", "all"), "prose"],
+    ["Running jobs", ({ running }) => count(running), "number"],
   ];
-  return cluster.now.root && card("Workers", table("Workers", columns, workers, "No job is running."));
+  return card(
+    `Workers of ${visible(queue)}`,
+    table("Workers", columns, rows, "The queue has no worker."),
+    more && h("p.foot", "There are more. For all, run: loom jobs status --workers"),
+  );
 }

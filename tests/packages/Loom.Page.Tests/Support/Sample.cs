@@ -1,9 +1,10 @@
 using Loom.Store;
+using Loom.TestSupport;
 using static Loom.Page.Tests.Support.Fleet;
 
 namespace Loom.Page.Tests.Support;
 
-/// <summary>Something for every view, once under <c>app/</c> and once under <c>secret/</c>, one running job, and a graph.</summary>
+/// <summary>Something for every view, once under <c>app/</c> and once under <c>secret/</c>, one running job, and jobs with steps.</summary>
 internal sealed class Sample : IAsyncDisposable
 {
     private static readonly TimeSpan Long = TimeSpan.FromHours(1);
@@ -31,12 +32,39 @@ internal sealed class Sample : IAsyncDisposable
 
         await store.PutAsync(Bytes("secret/beside"), default, lease: 0xa1);
         LoomJobs mail = new(store, "mail");
-        await mail.EnqueueAsync(default, new JobOptions { Key = "now" });
-        await mail.EnqueueAsync(default, new JobOptions { Key = "later", Delay = Long });
-        JobWorker worker = mail.OpenWorker(new JobWorkerOptions { TimeToLive = Long });
-        sample.held.Push(worker);
-        sample.held.Push(await worker.ClaimAsync());
-        await AddGraphAsync(new LoomJobs(store, "provision"));
+        await mail.EnqueueAsync("", new() { Key = "now", Kind = "Send" });
+        await mail.EnqueueAsync(
+            "",
+            new()
+            {
+                Key = "later",
+                Kind = "Send",
+                Delay = Long,
+            }
+        );
+        JobWorkerOptions options = new() { TimeToLive = Long, DrainTimeout = TimeSpan.Zero };
+        sample.held.Push(new RunningWorker(mail, (_, token) => Task.Delay(Timeout.Infinite, token), options));
+        await RunningWorker.UntilAsync(mail, "now", job => job.State == JobState.Running);
+
+        LoomJobs provision = new(store, "provision");
+        options = new() { TimeToLive = Long, Kinds = ["CreateCluster", "CreateVm"] };
+        sample.held.Push(new RunningWorker(provision, ProvisionAsync, options));
+        foreach (string id in (string[])["cluster-6", "cluster-7", "cluster-8"])
+        {
+            await provision.EnqueueAsync(
+                id,
+                new()
+                {
+                    Key = id,
+                    Kind = "CreateCluster",
+                    MaxAttempts = 1,
+                }
+            );
+            await RunningWorker.UntilAsync(provision, id, job =>
+                job is { State: JobState.Dead } or { WaitsFor: "signal 'approve'" }
+            );
+        }
+
         return sample;
     }
 
@@ -48,25 +76,27 @@ internal sealed class Sample : IAsyncDisposable
         }
     }
 
-    /// <summary>Its first step is done, and one of the next three is dead.</summary>
-    private static async Task AddGraphAsync(LoomJobs queue)
+    /// <summary>cluster-6 is undone, an undo of cluster-7 fails, and cluster-8 waits for its approval.</summary>
+    private static async Task ProvisionAsync(JobClaim job, CancellationToken token)
     {
-        JobGraph graph = new();
-        string network = graph.Add("network", default, options: new() { Kind = "CreateNetwork" });
-        string[] machines =
-        [
-            .. Enumerable
-                .Range(1, 3)
-                .Select(n => graph.Add($"vm-{n}", default, [network], new() { Kind = "CreateVm", Priority = -n })),
-        ];
-        graph.Add("dns", default, machines, new() { Kind = "AddRecords" });
-        graph.OnFailure(default, new() { Kind = "TearDown" });
-        await queue.EnqueueAsync(graph, new() { Key = "cluster-7" });
-        await using JobWorker worker = queue.OpenWorker(new JobWorkerOptions { TimeToLive = Long });
-        await using JobClaim first = await worker.ClaimAsync();
-        first.SetResult(Bytes("10.0.0.0/24"));
-        await first.CompleteAsync();
-        await using JobClaim second = await worker.ClaimAsync();
-        await second.FailAsync("The zone has no capacity.", retry: false);
+        static Task WorkAsync(CancellationToken token) => Task.Delay(20, token);
+        if (job.Info.Kind == "CreateVm")
+        {
+            await job.StepAsync("create", WorkAsync, undo: WorkAsync);
+            job.SetResult(Bytes("10.0.0.7"));
+            return;
+        }
+
+        await job.StepAsync("network", WorkAsync, undo: ct =>
+            job.Id == "cluster-7" ? job.FailAsync("The network is in use.", false, ct).AsTask() : WorkAsync(ct)
+        );
+        await Task.WhenAll(
+            Enumerable.Range(1, 2).Select(n => job.CallAsync($"vm-{n}", n, new() { Kind = "CreateVm" }))
+        );
+        await (
+            job.Id == "cluster-8"
+                ? job.WaitForSignalAsync<bool>("approve", Long)
+                : job.StepAsync("dns", ct => job.FailAsync("The zone is full.", false, ct).AsTask())
+        );
     }
 }

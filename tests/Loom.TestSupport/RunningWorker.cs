@@ -1,0 +1,37 @@
+using Loom.Store;
+
+namespace Loom.TestSupport;
+
+/// <summary>Runs the jobs of a queue until it is disposed of. By default it is named w1, and nothing happens by time.</summary>
+internal sealed class RunningWorker : IAsyncDisposable
+{
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+
+    private readonly CancellationTokenSource stop = new();
+    private readonly Task running;
+
+    public RunningWorker(
+        LoomJobs queue,
+        Func<JobClaim, CancellationToken, Task> handler,
+        JobWorkerOptions? options = null
+    )
+    {
+        options ??= new()
+        {
+            Name = "w1",
+            TimeToLive = Day,
+            RetryPolicy = (_, _) => Day,
+        };
+        running = queue.RunAsync(handler, options, stop.Token);
+    }
+
+    public static Task UntilAsync(LoomJobs queue, string id, Func<JobInfo, bool> isReached) =>
+        Wait.UntilAsync(async () => (await queue.GetAsync(id))!.Info, isReached, job => $"{job}");
+
+    public async ValueTask DisposeAsync()
+    {
+        await stop.CancelAsync();
+        await running;
+        stop.Dispose();
+    }
+}
