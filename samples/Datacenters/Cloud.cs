@@ -18,9 +18,20 @@ internal sealed class Cloud : IAsyncDisposable
         app = builder.Build();
         app.Urls.Add(Url);
         app.MapPost("/tasks", RunAsync);
+        app.MapPut("/networks/{name}", (string name) => Networks.GetOrAdd(name, $"10.{Networks.Count}.0.0/16"));
+        app.MapDelete("/networks/{name}", (string name) => Networks.TryRemove(name, out _));
     }
 
+    /// <summary>This node cannot start.</summary>
+    public static Node WithoutCapacity { get; } = new("gpu", 2);
+
     public string Url { get; } = Server.FreeUrl();
+
+    /// <summary>The subnet of each cluster.</summary>
+    public ConcurrentDictionary<string, string> Networks { get; } = [];
+
+    /// <summary>Each node that was created and not deleted, with its subnet.</summary>
+    public ConcurrentDictionary<Node, string> Machines { get; } = [];
 
     /// <summary>Each node that has come to its installation, with the datacenter that asked for it last.</summary>
     public ConcurrentDictionary<Node, string> Installing { get; } = [];
@@ -34,8 +45,17 @@ internal sealed class Cloud : IAsyncDisposable
 
     public ValueTask DisposeAsync() => app.DisposeAsync();
 
-    private async Task RunAsync(NodeTask task, CancellationToken ct)
+    private async Task<IResult> RunAsync(NodeTask task, CancellationToken ct)
     {
+        if (task.Step == "create")
+        {
+            Machines[task.Node] = task.Subnet;
+        }
+        else if (task.Step == "delete")
+        {
+            Machines.TryRemove(task.Node, out _);
+        }
+
         if (installed.Task.IsCompleted)
         {
             LaterCalls.Enqueue(task);
@@ -45,5 +65,7 @@ internal sealed class Cloud : IAsyncDisposable
             Installing[task.Node] = task.Datacenter;
             await installed.Task.WaitAsync(ct);
         }
+
+        return task.Node == WithoutCapacity && task.Step == "start" ? Results.Conflict() : Results.Ok();
     }
 }

@@ -5,13 +5,11 @@ namespace Loom.Samples;
 /// <summary>The state of a service that builds clusters. Every datacenter has all of it: records and jobs.</summary>
 internal sealed class Provisioning(ILoomStore store, LoomJobs jobs)
 {
-    public static readonly string[] Steps = ["create", "bootstrap", "install", "start"];
-
     public LoomMap<string, Cluster> Clusters { get; } = new(store, "clusters");
 
     public LoomMap<string, NodeTask> Tasks { get; } = new(store, "tasks");
 
-    /// <summary>Writes a cluster and its steps together, if the name is new. So a user can repeat the request anywhere.</summary>
+    /// <summary>Writes a cluster and its job together, if the name is new. So a user can repeat the request anywhere.</summary>
     public async Task<IResult> CreateAsync(string name, ClusterRequest request, CancellationToken ct)
     {
         if (request.Nodes is < 1 or > 500 || request.Lifetime?.TotalDays is < 0 or > 365)
@@ -19,21 +17,12 @@ internal sealed class Provisioning(ILoomStore store, LoomJobs jobs)
             return Results.BadRequest("A cluster has 1 to 500 nodes, and a lifetime of at most 365 days.");
         }
 
-        // The nodes are built side by side, each step by step. The cluster is ready after the last step of all.
-        JobGraph graph = new();
-        string[] Build(int node) =>
-            Steps.Aggregate((string[])[], (before, step) =>
-                [graph.Add($"{node}-{step}", new NodeStep(new(name, node), step), before)]
-            );
-        graph.Add("ready", new SetState(name, "ready"), after: Enumerable.Range(1, request.Nodes).SelectMany(Build));
-        graph.OnFailure(new SetState(name, "failed"));
-        if (request.Lifetime is { } lifetime)
-        {
-            graph.Add("expire", new SetState(name, "expired"), after: ["ready"], new() { Delay = lifetime });
-        }
-
         TransactionResult result = await store.CommitAsync(
-            t => jobs.Enqueue(t.PutIfUnchanged(Clusters, name, new Cluster(request), expected: default), graph),
+            t =>
+                jobs.Enqueue(
+                    t.PutIfUnchanged(Clusters, name, new Cluster(request), expected: default),
+                    new CreateCluster(name, request)
+                ),
             ct
         );
         return result.Succeeded || Clusters.Get(name)?.Request == request

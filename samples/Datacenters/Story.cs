@@ -9,6 +9,8 @@ internal static class Story
     /// <summary>Three datacenters run four jobs each, so every datacenter gets some.</summary>
     private const int Nodes = 12;
 
+    private static readonly string[] Steps = ["create", "bootstrap", "install", "start"];
+
     public static async Task TellAsync(Fleet fleet)
     {
         (Server east, Server west) = (fleet.Servers[0], fleet.Servers[1]);
@@ -23,9 +25,7 @@ internal static class Story
         await fleet.PutAsync($"{east.Url}/clusters/hadoop", new ClusterRequest(6));
         await fleet.PutAsync($"{east.Url}/clusters/web", new ClusterRequest(4));
         await fleet.PutAsync($"{east.Url}/clusters/trial", new ClusterRequest(2, Lifetime: TimeSpan.FromSeconds(1)));
-        Say(
-            $"A user asks east for three clusters with {Nodes} nodes. Each node takes: {string.Join(", ", Provisioning.Steps)}."
-        );
+        Say($"A user asks east for three clusters with {Nodes} nodes. Each node takes: {string.Join(", ", Steps)}.");
 
         await fleet.UntilAsync("all nodes to reach their installation", () => cloud.Installing.Count == Nodes);
         Node[] orphans = [.. cloud.Installing.Where(node => node.Value == east.Name).Select(node => node.Key)];
@@ -46,7 +46,7 @@ internal static class Story
         foreach (
             IGrouping<Node, NodeTask> node in tasks
                 .Where(task => orphans.Contains(task.Node))
-                .OrderBy(task => Array.IndexOf(Provisioning.Steps, task.Step))
+                .OrderBy(task => Array.IndexOf(Steps, task.Step))
                 .GroupBy(task => task.Node)
         )
         {
@@ -60,7 +60,7 @@ internal static class Story
             "The other datacenters took over every job of east."
         );
         Check(cloud.LaterCalls.All(call => call.Step is "install" or "start"), "No finished step was done again.");
-        Check(tasks.Length == Nodes * Provisioning.Steps.Length, $"All {tasks.Length} tasks are recorded.");
+        Check(tasks.Length == Nodes * Steps.Length, $"All {tasks.Length} tasks are recorded.");
 
         Dictionary<string, Cluster> end = await fleet.GetAsync<Dictionary<string, Cluster>>(clusters, all =>
             all["trial"].State == "expired"
@@ -68,6 +68,16 @@ internal static class Story
         Check(
             end.Values.Count(cluster => cluster.State == "expired") == 1,
             "The trial cluster has expired, although east is dead."
+        );
+
+        await fleet.PutAsync($"{clusters}/gpu", new ClusterRequest(3));
+        Say("The user asks for the cluster gpu. The cloud cannot start one of its three nodes.");
+        await fleet.GetAsync<Dictionary<string, Cluster>>(clusters, all => all["gpu"].State == "failed");
+        Check(
+            cloud.LaterCalls.Any(call => call.Step == "delete")
+                && cloud.Machines.Count == Nodes
+                && !cloud.Networks.ContainsKey("gpu"),
+            "The cluster gpu has failed. Its machines and its network are deleted again."
         );
     }
 }

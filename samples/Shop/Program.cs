@@ -4,7 +4,7 @@ using Loom.Store;
 await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs this line
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddClientEndpoint().AddJobWorker<Mailer>("mail");
+builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddClientEndpoint().AddJobHandler<Mailer>("mail");
 builder.Services.AddSingleton<Shop>();
 
 WebApplication app = builder.Build();
