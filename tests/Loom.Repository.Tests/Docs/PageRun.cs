@@ -69,7 +69,10 @@ internal sealed class PageRun : IDisposable
         await using LoomStore store = await LoomStore.OpenAsync(
             new LoomOptions { Name = "default", DataDirectory = Path.Combine(root, "work", "loom-data") }
         );
-        await new LoomJobs(store, "exports").EnqueueAsync("orders"u8.ToArray(), new() { Key = "request-7" });
+        await new LoomJobs(store, "exports").EnqueueAsync(
+            "orders"u8.ToArray(),
+            new() { Key = "request-7", Kind = "Export" }
+        );
     }
 
     private async Task<string?> RunAsync()

@@ -31,19 +31,40 @@ internal sealed class JobCommandTests
                 MaxAttempts = 1,
             }
         );
-        await new LoomJobs(node.Store, "reports").EnqueueAsync(default, new() { Key = "daily", Priority = 2 });
-        await using JobWorker worker = mail.OpenWorker(new() { Name = "w1" });
-        await using (JobClaim job = await worker.ClaimAsync())
+        await new LoomJobs(node.Store, "reports").EnqueueAsync(
+            "",
+            new()
+            {
+                Key = "daily",
+                Kind = "Sum",
+                Priority = 2,
+            }
+        );
+        TaskCompletionSource second = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource<Exception?> completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using RunningWorker worker = new(mail, async (job, token) =>
         {
-            await job.HeartbeatAsync(new byte[] { 0xff });
-            await job.FailAsync("no route\n   at Send()");
-        }
+            if (job.Progress.IsEmpty)
+            {
+                await job.HeartbeatAsync(new byte[] { 0xff }, token);
+                await job.FailAsync("no route\n   at Send()", cancellationToken: token);
+                return;
+            }
 
-        const string Dead = "mail\t7\tdead\t1/1\t0\t\tw1\tno route\tSend\n";
+            second.SetResult();
+            await Task.Delay(Timeout.Infinite, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Task complete = job.CompleteAsync(CancellationToken.None).AsTask();
+            await complete.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            completion.SetResult(complete.Exception?.InnerException);
+        });
+        await RunningWorker.UntilAsync(mail, "7", job => job.State == JobState.Dead);
+
+        const string Dead = "mail\t7\tdead\t1/1\t0\t\tw1\tno route\tSend\t\n";
         Assert.That(
             await RunAsync("list"),
-            Is.EqualTo(new CommandRun(0, Dead + "reports\tdaily\twaiting\t0/30\t2\t\t\t\t\n", ""))
+            Is.EqualTo(new CommandRun(0, Dead + "reports\tdaily\twaiting\t0/30\t2\t\t\t\tSum\t\n", ""))
         );
+        Assert.That((await RunAsync("list", "--error", "NO ROUTE")).Output, Is.EqualTo(Dead));
         Assert.That((await RunAsync("list", "--state", "dead")).Output, Is.EqualTo(Dead));
         Assert.That((await RunAsync("list", "--kind", "Send")).Output, Is.EqualTo(Dead));
         Assert.That((await RunAsync("list", "mail")).Output, Is.EqualTo(Dead));
@@ -66,9 +87,10 @@ internal sealed class JobCommandTests
         Assert.That(listed.RootElement.GetProperty("jobs").GetArrayLength(), Is.EqualTo(2));
 
         Assert.That(await RunAsync("retry", "mail", "7"), Is.EqualTo(new CommandRun(0, "OK\n", "")));
-        await using JobClaim again = await worker.ClaimAsync();
+        await second.Task.WaitAsync(Wait.Timeout);
         Assert.That((await RunAsync("cancel", "mail", "7")).Code, Is.Zero);
-        Assert.That(async () => await again.CompleteAsync(), Throws.TypeOf<FenceLostException>());
+        Assert.That(await completion.Task.WaitAsync(Wait.Timeout), Is.TypeOf<FenceLostException>());
+        await RunningWorker.UntilAsync(mail, "7", job => job.State == JobState.Cancelled);
         Assert.That((await RunAsync("remove", "mail", "7")).Code, Is.Zero);
         Assert.That(await mail.GetAsync("7"), Is.Null);
     }
@@ -79,24 +101,23 @@ internal sealed class JobCommandTests
     {
         // More than one entry of a purge holds, and parked ones among them.
         LoomJobs mail = new(node.Store, "mail");
-        await mail.EnqueueManyAsync(
-            Enumerable
-                .Range(0, 150)
-                .Select(i => (ReadOnlyMemory<byte>.Empty, (JobOptions?)new() { Delay = TimeSpan.FromDays(i % 2) }))
+        await mail.EnqueueManyAsync(Enumerable.Range(0, 150), i =>
+            new() { Kind = "Send", Delay = TimeSpan.FromDays(i % 2) }
         );
-        await mail.EnqueueAsync(TwoSteps(), new() { Key = "graph" });
+        await mail.EnqueueAsync("", new() { Key = "one", Kind = "Send" });
         Assert.That(await RunAsync("pause", "mail"), Is.EqualTo(new CommandRun(0, "OK\n", "")));
         await RunAsync("limit", "mail", "4");
-        Assert.That((await RunAsync("status")).Output, Is.EqualTo("mail\t153\t0\t0\t0\t0\tpaused\t4\n"));
+        await RunAsync("limit", "mail", "--rate", "100/1m");
+        Assert.That((await RunAsync("status")).Output, Is.EqualTo("mail\t151\t0\t0\t0\t0\tpaused\t4\t100/1m\n"));
 
-        await RunAsync("cancel", "mail", "graph");
+        await RunAsync("cancel", "mail", "one");
         Assert.That((await RunAsync("purge", "mail", "--state", "waiting")).Output, Is.EqualTo("150\n"));
         await RunAsync("resume", "mail");
-        await RunAsync("limit", "mail", "none");
+        await RunAsync("limit", "mail", "none", "--rate", "none");
         Assert.That(
             (await RunAsync("status", "mail", "-o", "json")).Output,
             Does.Contain(
-                """{"queue":"mail","waiting":0,"running":0,"done":0,"dead":0,"cancelled":3,"paused":false,"limit":null}"""
+                """{"queue":"mail","waiting":0,"running":0,"done":0,"dead":0,"cancelled":1,"paused":false,"limit":null,"rate":null}"""
             )
         );
         Assert.That(
@@ -109,31 +130,116 @@ internal sealed class JobCommandTests
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_graph_is_shown_with_its_steps_and_a_step_with_its_result()
+    public async Task A_filter_chooses_the_same_jobs_for_a_list_a_cancel_and_a_retry()
     {
         LoomJobs mail = new(node.Store, "mail");
-        await mail.EnqueueAsync(TwoSteps(), new() { Key = "g" });
-        await using JobWorker worker = mail.OpenWorker(new() { TimeToLive = TimeSpan.FromHours(1) });
-        await using JobClaim first = await worker.ClaimAsync();
-        first.SetResult("42"u8.ToArray());
-        await first.CompleteAsync();
+        foreach (string id in (string[])["a1", "a3", "b1", "a2"])
+        {
+            await mail.EnqueueAsync(
+                "",
+                new()
+                {
+                    Key = id,
+                    Kind = "Send",
+                    OrderKey = id == "a3" ? "bob" : "ann",
+                }
+            );
+        }
 
+        async Task<IEnumerable<string>> IdsAsync(params string[] filter) =>
+            (await RunAsync(["list", "mail", .. filter]))
+                .Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(line => line.Split('\t')[1]);
+        Assert.That(await IdsAsync(), Is.EqualTo(["a2", "b1", "a3", "a1"]));
+        Assert.That(await IdsAsync("--prefix", "a", "--job-key", "ann"), Is.EqualTo(["a2", "a1"]));
+        Assert.That((await RunAsync("cancel", "mail", "--prefix", "a", "--job-key", "ann")).Output, Is.EqualTo("2\n"));
+        Assert.That(await IdsAsync("--state", "waiting"), Is.EqualTo(["b1", "a3"]));
         Assert.That(
-            (await RunAsync("show", "mail", "g")).Output,
-            Does.EndWith("step\tg/:a done 1/30\nstep\tg/:b waiting 0/30 after a\n")
+            (await RunAsync("retry", "mail", "--state", "cancelled", "--prefix", "a1", "-o", "json")).Output,
+            Does.Contain("\"changed\":true,\"count\":1")
         );
-        Assert.That(
-            (await RunAsync("show", "mail", "g/:a")).Output,
-            Does.Contain("kind\tRender\ngraph\tg\n").And.EndWith("result\t42\n")
-        );
-        using JsonDocument shown = JsonDocument.Parse((await RunAsync("show", "mail", "g", "-o", "json")).Output);
-        Assert.That(shown.RootElement.GetProperty("steps")[1].GetProperty("after")[0].GetString(), Is.EqualTo("a"));
+        Assert.That(await IdsAsync("--state", "cancelled"), Is.EqualTo(["a2"]));
     }
 
     [Test]
-    public async Task Schedules_are_listed_with_their_next_time()
+    [Category(Tier.Slow)]
+    public async Task A_timeline_shows_steps_a_child_a_signal_and_an_undo_that_has_failed()
     {
-        JobSchedule yearly = await new LoomJobs(node.Store, "reports").ScheduleAsync("year", "@yearly");
+        LoomJobs shop = new(node.Store, "shop");
+        await shop.EnqueueAsync(
+            "",
+            new()
+            {
+                Key = "o",
+                Kind = "Order",
+                MaxAttempts = 1,
+            }
+        );
+        bool refunds = false;
+        await using RunningWorker worker = new(shop, async (job, token) =>
+        {
+            if (job.Info.Kind == "Pack")
+            {
+                job.SetResult(42);
+                return;
+            }
+
+            await job.StepAsync(
+                "pay",
+                _ => Task.CompletedTask,
+                undo: _ => Volatile.Read(ref refunds) ? Task.CompletedTask : throw new IOException("no bank")
+            );
+            await job.CallAsync("pack", "", new() { Kind = "Pack" });
+            await job.FailAsync(await job.WaitForSignalAsync<string>("approve", TimeSpan.FromDays(3)), false, token);
+        });
+        await RunningWorker.UntilAsync(shop, "o", job => job.WaitsFor == "signal 'approve'");
+        Assert.That(
+            (await RunAsync("show", "shop", "o")).Output,
+            Does.Contain("waits for\tsignal 'approve'\n")
+                .And.Match(
+                    @"\nstep\t\S+Z pay: done, [\d.]+ s\nchild\t\S+Z pack: done, [\d.]+ s, queue shop\nsignal\t\S+Z approve: waiting, due \S+Z\n$"
+                )
+        );
+        Assert.That(
+            (await RunAsync("show", "shop", "o/:pack")).Output,
+            Does.Contain("kind\tPack\nparent\to\n").And.EndWith("result\t42\n")
+        );
+        Assert.That((await RunAsync("status", "--workers")).Output, Does.Match(@"^shop\tw1\t\S+:\d+\t.*\tall\n$"));
+
+        Assert.That(
+            await RunAsync("signal", "shop", "o", "approve", "\"no\""),
+            Is.EqualTo(new CommandRun(0, "OK\n", ""))
+        );
+        CommandRun other = await RunAsync("signal", "shop", "o", "approve", "\"yes\"");
+        Assert.That((other.Code, other.Error.Contains("the first one stands")), Is.EqualTo((4, true)), other.Error);
+        await RunningWorker.UntilAsync(shop, "o", job => job.State == JobState.Dead);
+        Assert.That(
+            (await RunAsync("show", "shop", "o")).Output,
+            Does.Contain("undo\tFAILED; a retry repeats only the undo\n")
+                .And.Match("pay: done, .*undo failed .*no bank")
+        );
+
+        Volatile.Write(ref refunds, true);
+        await RunAsync("retry", "shop", "o");
+        await RunningWorker.UntilAsync(shop, "o", job => job.IsUndone);
+        Assert.That((await RunAsync("show", "shop", "o")).Output, Does.Contain("undo\tdone; a retry begins anew\n"));
+        using JsonDocument shown = JsonDocument.Parse((await RunAsync("show", "shop", "o", "-o", "json")).Output);
+        Assert.That(shown.RootElement.GetProperty("steps")[0].GetProperty("undo").GetString(), Is.EqualTo("done"));
+    }
+
+    [Test]
+    public async Task Schedules_are_listed_with_their_next_time_and_paused_one_by_one()
+    {
+        LoomJobs reports = new(node.Store, "reports");
+        JobSchedule yearly = await reports.ScheduleAsync("year", "@yearly", "", new() { Kind = "Sum" });
+        Assert.That(
+            await RunAsync("pause", "reports", "--schedule", "year"),
+            Is.EqualTo(new CommandRun(0, "OK\n", ""))
+        );
+        Assert.That((await RunAsync("schedules")).Output, Is.EqualTo("reports\tyear\t@yearly\tUTC\tpaused\n"));
+        Assert.That((await reports.GetStatusAsync()).IsPaused, Is.False);
+
+        await RunAsync("resume", "reports", "--schedule", "year");
         Assert.That(
             (await RunAsync("schedules")).Output,
             Is.EqualTo($"reports\tyear\t@yearly\tUTC\t{yearly.Next.Year}-01-01T00:00:00Z\n")
@@ -146,23 +252,29 @@ internal sealed class JobCommandTests
     [TestCase("show a/b open", 2, "is not a queue's name")]
     [TestCase("show q ", 2, "not a job's id")]
     [TestCase("limit q 0", 2, "is not a limit")]
+    [TestCase("limit q", 2, "is not a limit")]
+    [TestCase("limit q 4 --rate 100", 2, "is not a rate")]
+    [TestCase("limit q --rate 1/1000h", 2, "is not a rate")]
+    [TestCase("cancel q", 2, "either an id or a filter")]
+    [TestCase("cancel q open --kind Send", 2, "either an id or a filter")]
+    [TestCase("cancel q --prefix ", 2, "--prefix is empty")]
+    [TestCase("retry q --kind Send", 2, "needs --state")]
+    [TestCase("signal q none approve 1", 3, "has no job none")]
+    [TestCase("signal q open approve yes", 2, "is no JSON")]
+    [TestCase("signal q open a/:b 1", 2, "not a signal's name")]
+    [TestCase("pause q --schedule none", 3, "has no schedule")]
     [TestCase("purge q", 2, "--state")]
     [TestCase("purge q --state running", 2, "nothing was changed")]
     [TestCase("pause a/b", 2, "is not a queue's name")]
     [TestCase("list --state sleeping", 2, "sleeping")]
     public async Task What_cannot_be_done_is_said_with_its_exit_code(string arguments, int code, string text)
     {
-        await new LoomJobs(node.Store, "q").EnqueueAsync(default, new() { Key = "open" });
+        LoomJobs queue = new(node.Store, "q");
+        await queue.EnqueueAsync("", new() { Key = "open", Kind = "Send" });
         CommandRun run = await RunAsync(arguments.Split(' '));
         Assert.That((run.Code, run.Output), Is.EqualTo((code, "")));
         Assert.That(run.Error, Does.Contain(text));
-    }
-
-    private static JobGraph TwoSteps()
-    {
-        JobGraph graph = new();
-        graph.Add("b", default, [graph.Add("a", default, options: new() { Kind = "Render" })]);
-        return graph;
+        Assert.That(await queue.GetStatusAsync(), Is.EqualTo(new JobQueueStatus { Waiting = 1 }));
     }
 
     private Task<CommandRun> RunAsync(params string[] arguments) =>

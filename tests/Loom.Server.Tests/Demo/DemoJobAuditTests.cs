@@ -21,9 +21,12 @@ internal sealed class DemoJobAuditTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomJobs jobs = new(store, DemoWorker.Queue);
-        await jobs.EnqueueAsync(default);
-        await using JobWorker worker = jobs.OpenWorker();
-        await (await worker.ClaimAsync()).CompleteAsync();
+        string id = (await jobs.EnqueueAsync("t", new() { Kind = DemoWorker.Kind })).Id;
+        await using (new RunningWorker(jobs, (_, _) => Task.CompletedTask))
+        {
+            await RunningWorker.UntilAsync(jobs, id, job => job.State == JobState.Done);
+        }
+
         foreach (string key in $"tasks/t nodes/t steps/t/1 steps/t/2 steps/t/3 {extra}".TrimEnd().Split(' '))
         {
             await store.PutAsync(Encoding.UTF8.GetBytes(key), default);

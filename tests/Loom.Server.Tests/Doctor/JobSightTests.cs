@@ -41,11 +41,21 @@ internal sealed class JobSightTests
     public async Task Attempts_are_counted_by_kind_and_outcome_also_when_the_handler_ends_them()
     {
         LoomJobs mail = new(store, "mail");
-        string[] outcomes = ["done", "done", "failed", "dead", "dead", "postponed", "lost"];
-        string[] kinds = ["Returns", "Completes", "Throws", "ThrowsLast", "GivesUp", "Postpones", "IsCancelled"];
+        string[] outcomes = ["done", "done", "failed", "dead", "dead", "postponed", "lost", "waiting"];
+        string[] kinds =
+        [
+            "Returns",
+            "Completes",
+            "Throws",
+            "ThrowsLast",
+            "GivesUp",
+            "Postpones",
+            "IsCancelled",
+            "Sleeps",
+        ];
         foreach (string kind in kinds)
         {
-            await mail.EnqueueAsync(default, new() { Kind = kind, MaxAttempts = kind == "ThrowsLast" ? 1 : 5 });
+            await mail.EnqueueAsync("", new() { Kind = kind, MaxAttempts = kind == "ThrowsLast" ? 1 : 5 });
         }
 
         async Task HandleAsync(JobClaim job, CancellationToken token)
@@ -63,6 +73,9 @@ internal sealed class JobSightTests
                 case "Postpones":
                     await job.PostponeAsync(TimeSpan.FromDays(1), token);
                     break;
+                case "Sleeps":
+                    await job.SleepAsync("day", TimeSpan.FromDays(1));
+                    break;
                 case "IsCancelled":
                     await mail.CancelAsync(job.Id, CancellationToken.None);
                     await Task.Delay(Timeout.Infinite, token);
@@ -79,7 +92,7 @@ internal sealed class JobSightTests
                 ),
                 """loom_job_duration_seconds_count{queue="mail",kind="Throws"} 1""",
                 """loom_job_wait_seconds_count{queue="mail",kind="Throws"} 1""",
-                """loom_queue_jobs{queue="mail",state="waiting"} 2""",
+                """loom_queue_jobs{queue="mail",state="waiting"} 3""",
                 """loom_queue_jobs{queue="mail",state="done"} 2""",
                 """loom_queue_jobs{queue="mail",state="dead"} 2""",
                 """loom_queue_jobs{queue="mail",state="cancelled"} 1""",
@@ -95,15 +108,15 @@ internal sealed class JobSightTests
     {
         // Enqueued ten hours ago, and due since two hours. It is still parked, because no worker has fired its timer.
         LoomJobs earlier = new((write, token) => store.TransactAsync(write, null, token), "mail", new TenHoursAgo());
-        await earlier.EnqueueAsync(default, new() { Delay = TimeSpan.FromHours(8) });
+        await earlier.EnqueueAsync("", new() { Kind = "Send", Delay = TimeSpan.FromHours(8) });
         await DoctorRun.UntilAsync(run => run.Names("jobs-not-taken"), "--endpoints", url);
 
         await RunUntilAsync(
             new LoomJobs(store, "mail"),
             (_, _) => Task.CompletedTask,
             [
-                """loom_job_wait_seconds_bucket{queue="mail",kind="",le="3600"} 0""",
-                """loom_job_wait_seconds_bucket{queue="mail",kind="",le="21600"} 1""",
+                """loom_job_wait_seconds_bucket{queue="mail",kind="Send",le="3600"} 0""",
+                """loom_job_wait_seconds_bucket{queue="mail",kind="Send",le="21600"} 1""",
                 """loom_queue_stalled_seconds{queue="mail"} 0""",
             ]
         );
@@ -113,9 +126,7 @@ internal sealed class JobSightTests
     public async Task The_series_are_bounded_however_many_queues_and_kinds_there_are()
     {
         LoomJobs many = new(store, "a");
-        await many.EnqueueManyAsync(
-            Enumerable.Range(0, 130).Select(i => (ReadOnlyMemory<byte>.Empty, (JobOptions?)new() { Kind = $"K{i}" }))
-        );
+        await many.EnqueueManyAsync(Enumerable.Range(0, 130), i => new() { Kind = $"K{i}" });
         await Task.WhenAll(Enumerable.Range(0, 60).Select(i => new LoomJobs(store, $"q{i}").PauseAsync().AsTask()));
         string[] lines = await RunUntilAsync(
             many,

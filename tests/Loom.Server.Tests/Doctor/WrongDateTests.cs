@@ -31,18 +31,31 @@ internal sealed class WrongDateTests
         await cluster.LoomAsync("member", "transfer-leadership", "south");
 
         // Each of these calls is the first of its client.
-        JobOptions later = new() { Delay = Month };
+        JobOptions later = new() { Kind = "K", Delay = Month };
         await using LoomClient enqueues = ClientOf(cluster["south"], -days),
             commits = ClientOf(cluster["south"], -days),
             schedules = ClientOf(cluster["south"], days),
             works = ClientOf(cluster["south"], days);
         await new LoomJobs(enqueues, "q").EnqueueAsync("a", later with { Key = "enqueued" });
         await commits.CommitAsync(t => new LoomJobs(commits, "q").Enqueue(t, "b", later with { Key = "committed" }));
-        JobSchedule schedule = await new LoomJobs(schedules, "q").ScheduleAsync("s", "* * * * * *");
+        JobSchedule schedule = await new LoomJobs(schedules, "q").ScheduleAsync(
+            "s",
+            "* * * * * *",
+            "",
+            new() { Kind = "K" }
+        );
         Assert.That(schedule.Next, Is.EqualTo(DateTimeOffset.UtcNow).Within(Near));
 
         LoomJobs jobs = new(works, "q");
-        await jobs.EnqueueAsync("c", new() { Key = "dead", MaxAttempts = 1 });
+        await jobs.EnqueueAsync(
+            "c",
+            new()
+            {
+                Key = "dead",
+                Kind = "K",
+                MaxAttempts = 1,
+            }
+        );
         ConcurrentQueue<string> begun = [];
         using CancellationTokenSource stop = new();
         Task worker = jobs.RunAsync(
@@ -85,17 +98,17 @@ internal sealed class WrongDateTests
         await cluster.StartAsync();
         await using LoomClient client = ClientOf(cluster["west"], 0);
         LoomJobs jobs = new(client, "q");
-        await jobs.EnqueueAsync("a");
-        await using JobWorker worker = jobs.OpenWorker();
-        Task<JobClaim> claim = worker.ClaimAsync().AsTask();
+        await jobs.EnqueueAsync("a", new() { Kind = "K" });
+        TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using RunningWorker worker = new(jobs, (_, _) => Task.FromResult(begun.TrySetResult()), new());
         await cluster.DoctorUntilAsync(run => run.Run.Output.Contains("so jobs wait", StringComparison.Ordinal));
         await cluster.UntilAsync(() => Task.FromResult(cluster.Outputs().Contains("[2066]", StringComparison.Ordinal)));
-        Assert.That(claim.IsCompleted, Is.False);
+        Assert.That(begun.Task.IsCompleted, Is.False);
 
         cluster["west"].Kill();
         cluster["west"].Environment = WrongDate.By("+0d");
         cluster.Start("west");
-        await (await claim.WaitAsync(Wait.Timeout)).DisposeAsync();
+        await begun.Task.WaitAsync(Wait.Timeout);
     }
 
     private static LoomClient ClientOf(MemberProcess server, int daysAhead)

@@ -22,7 +22,7 @@ internal static partial class JobCommands
                 common,
                 new(
                     "retry",
-                    "Let dead or cancelled jobs go on, or make waiting ones due; an undone job begins anew, and of a failed undo only the undo is repeated"
+                    "Let a job go on, or all that match; an undone job begins anew, and a failed undo is only repeated"
                 ),
                 (queue, id, token) => queue.RetryAsync(id, token),
                 "only a waiting, dead or cancelled job can be retried; for a child, its parent must be one",
