@@ -298,9 +298,9 @@ internal sealed class HeldJob : IAsyncDisposable
             JobRecord next = Next(known, end, now);
             ValueTask<(TransactionResult?, bool)> Send(long keeper) =>
                 SendAsync([known.Unchanged], JobWrites.Move(Keys, Id, known, next, now, keeper), own, token);
-            (TransactionResult? result, bool inDoubt) = await (
-                next is { State: JobState.Done, ExpiresAt: null } ? WithKeeperAsync(Send, token) : Send(0)
-            ).ConfigureAwait(false);
+            (TransactionResult? result, bool inDoubt) = next is { State: JobState.Done, ExpiresAt: null }
+                ? await WithKeeperAsync(Send, token).ConfigureAwait(false)
+                : await Send(0).ConfigureAwait(false);
             if (result is not null)
             {
                 return (result, next);

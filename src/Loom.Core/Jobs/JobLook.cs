@@ -32,7 +32,7 @@ internal sealed class JobLook(WorkerParts worker)
 
     /// <summary>
     /// Releases delayed jobs that enter an order, in the order of their timers. Each entry waits for the one before it.
-    /// So no job passes an earlier one, whichever worker is faster (J8).
+    /// So no job passes an earlier one, whichever worker is faster (J7).
     /// </summary>
     public async Task EnterOrdersAsync(IEnumerable<string> ids, DateTimeOffset now, CancellationToken stop)
     {

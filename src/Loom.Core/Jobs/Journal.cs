@@ -71,9 +71,9 @@ internal sealed class Journal(HeldJob held)
             SendAsync(entry, guards, [put, .. more ?? []], own);
 
         held.WroteSteps = true;
-        TransactionResult result = await (
-            commit is null ? Send(HeldJob.Nothing, default) : new CommitLoop(held.Store, Send).RunAsync(commit, default)
-        ).ConfigureAwait(false);
+        TransactionResult result = commit is null
+            ? await Send(HeldJob.Nothing, default).ConfigureAwait(false)
+            : await new CommitLoop(held.Store, Send).RunAsync(commit, default).ConfigureAwait(false);
         if (result.Succeeded)
         {
             entry.ModRevision = result.Revision.Number;

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using Loom.Store.Jobs;
 using Loom.Store.Records;
 

@@ -82,7 +82,7 @@ internal sealed class SharedEntries(TransactionRunner run)
             HashSet<KeyRange> changed = [];
             ILookup<bool, Waiter> byRival = batch.ToLookup(one =>
                 batch.Count > 1
-                && one.Transaction.Compares.Count(on => on.Target == CompareTarget.Mod && !changed.Add(on.Range)) > 0
+                && one.Transaction.Compares.Any(on => on.Target == CompareTarget.Mod && !changed.Add(on.Range))
             );
             await Task.WhenAll(byRival[false].Chunk(MostInEntry).Concat(byRival[true].Chunk(1)).Select(SendAsync))
                 .ConfigureAwait(false);

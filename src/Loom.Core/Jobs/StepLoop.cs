@@ -76,7 +76,11 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
         try
         {
             bool isStale = run.Journal.IsStale;
-            await (isStale ? run.Journal.ReadAsync() : default).ConfigureAwait(false);
+            if (isStale)
+            {
+                await run.Journal.ReadAsync().ConfigureAwait(false);
+            }
+
             DateTimeOffset now = held.Store.Time.GetUtcNow();
             if (isStale || nextDue <= now)
             {

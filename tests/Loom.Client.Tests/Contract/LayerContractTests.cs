@@ -9,6 +9,12 @@ using static Loom.Client.Tests.Support.Steps;
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: what is built on the store works on each kind of store, also where each write is repeated.</summary>
+/// <remarks>An attribute here hides those of the base class, so they are repeated.</remarks>
+[TestFixture(StoreKind.TestStore)]
+[TestFixture(StoreKind.Voter)]
+[TestFixture(StoreKind.Observer)]
+[TestFixture(StoreKind.ClientOfFollower)]
+[TestFixture(StoreKind.ClientOfObserver)]
 [TestFixture(StoreKind.ClientWithLosses)]
 internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
 {
