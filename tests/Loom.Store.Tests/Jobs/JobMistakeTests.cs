@@ -124,8 +124,8 @@ internal sealed class JobMistakeTests
             );
         }
 
-        await jobs.EnqueueManyAsync(Enumerable.Repeat(ToAnn, 3000));
-        Assert.That((await jobs.GetStatusAsync()).Waiting, Is.EqualTo(3000));
+        await jobs.EnqueueManyAsync(Enumerable.Repeat(ToAnn, 5000));
+        Assert.That((await jobs.GetStatusAsync()).Waiting, Is.EqualTo(5000));
     }
 
     [JobKind("Mail")]
