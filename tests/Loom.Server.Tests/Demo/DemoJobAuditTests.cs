@@ -1,7 +1,9 @@
 using System.Text;
 using Loom.Server.Demo;
 using Loom.Store;
+using Loom.Store.Jobs;
 using Loom.TestSupport;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Server.Tests.Demo;
 
@@ -35,5 +37,35 @@ internal sealed class DemoJobAuditTests
         JobAuditResult found = await new DemoJobAudit(store).RunAsync(default);
         Assert.That(found, Is.EqualTo(new JobAuditResult(1, unfinished, 0, 0, wrong)));
         Assert.That(found.Passed, Is.EqualTo(extra.Length == 0));
+    }
+
+    /// <summary>To the store, a worker that was frozen is one whose lease has ended in the middle of a step.</summary>
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task The_writes_of_a_worker_that_has_lost_its_lease_are_refused_and_no_step_is_recorded_twice()
+    {
+        Task workers;
+        await using (LoomStore store = ImmediateNode.OpenStore())
+        {
+            LoomJobs jobs = new(store, DemoWorker.Queue);
+            workers = Task.WhenAll(
+                DemoWorker.RunAsync(store, NullLoggerFactory.Instance),
+                DemoWorker.RunAsync(store, NullLoggerFactory.Instance)
+            );
+            JobAuditResult found = await Wait.UntilAsync(LoseLeaseAsync, one => one.RefusedWrites > 0 || !one.Passed);
+            Assert.That((found.Passed, found.TakenOver > 0), Is.EqualTo((true, true)), $"{found}");
+
+            // The worker may get a new lease before the other one takes over. Then a further job is tried.
+            async Task<JobAuditResult> LoseLeaseAsync()
+            {
+                string id = (await jobs.EnqueueAsync("c"u8.ToArray(), new() { Kind = DemoWorker.Kind })).Id;
+                await Wait.UntilAsync(() => jobs.ListStepsAsync(id).AsTask(), steps => steps.Count > 0);
+                StoredJob job = (await jobs.Reads.JobAsync(id, [], default)).Job!;
+                await store.Leases.RevokeAsync(store.Get(jobs.Keys.WorkerKey(job.Record.WorkerId))!.Lease);
+                return await new DemoJobAudit(store).RunAsync(default);
+            }
+        }
+
+        await workers.WaitAsync(Wait.Timeout);
     }
 }
