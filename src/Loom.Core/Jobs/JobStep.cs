@@ -8,6 +8,8 @@ namespace Loom.Store;
 /// <param name="State">Waiting, Done, or Dead if it has failed for good.</param>
 public sealed record JobStep(string Name, JobStepKind Kind, JobState State)
 {
+    private readonly ByBytes result;
+
     /// <summary>How often the step has run to an end. 0 for a wait and for a child.</summary>
     public int Attempts { get; init; }
 
@@ -27,7 +29,11 @@ public sealed record JobStep(string Name, JobStepKind Kind, JobState State)
     public string? Error { get; init; }
 
     /// <summary>The result of a step or a child, or the value of a signal.</summary>
-    public ReadOnlyMemory<byte> Result { get; init; }
+    public ReadOnlyMemory<byte> Result
+    {
+        get => result.Bytes;
+        init => result = new(value);
+    }
 
     /// <summary>The queue of a child. Its id is that of its parent, then <c>/:</c>, then its name.</summary>
     public string? Queue { get; init; }
@@ -37,6 +43,14 @@ public sealed record JobStep(string Name, JobStepKind Kind, JobState State)
 
     /// <summary>When its undo has succeeded, or failed for good.</summary>
     public DateTimeOffset? UndoneAt { get; init; }
+
+    /// <summary>Makes two steps equal whose results have the same bytes.</summary>
+    private readonly record struct ByBytes(ReadOnlyMemory<byte> Bytes)
+    {
+        public bool Equals(ByBytes other) => Bytes.Span.SequenceEqual(other.Bytes.Span);
+
+        public override int GetHashCode() => Bytes.Length;
+    }
 }
 
 /// <summary>The calls of <see cref="JobClaim"/> that a job records.</summary>

@@ -1,5 +1,4 @@
 using NUnit.Framework;
-using static Loom.Store.Tests.Jobs.JobTesting;
 
 namespace Loom.Store.Tests.Jobs;
 

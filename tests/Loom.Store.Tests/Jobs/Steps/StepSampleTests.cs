@@ -154,8 +154,10 @@ internal sealed class StepSampleTests
             return cluster + "-net";
         }
 
-        public Task AddVmAsync(string name, string key, CancellationToken ct) => Task.Run(() => Things[name] = key, ct);
+        public Task<string> AddVmAsync(string name, string key, CancellationToken ct) =>
+            Task.Run(() => Things[name] = key, ct);
 
-        public Task DeleteAsync(string name, CancellationToken ct) => Task.Run(() => Things.TryRemove(name, out _), ct);
+        public Task<bool> DeleteAsync(string name, CancellationToken ct) =>
+            Task.Run(() => Things.TryRemove(name, out _), ct);
     }
 }
