@@ -143,6 +143,10 @@ internal sealed class JobKeys
     public Family DataOf(JobRecord job) =>
         new($"{job.ParentData ?? $"{root}/data/{job.CreatedAt.UtcTicks:x}-"}{job.Nonce:x}/");
 
+    /// <summary>They hold while no job with this id waits or runs.</summary>
+    public Compare[] IsNotOpen(string id) =>
+        [Conditions.Missing(Ready[id]), Conditions.Missing(Running[id]), Conditions.Missing(Parked[id])];
+
     public Family StepsOf(JobRecord job) => new(DataOf(job).Text("steps/"));
 
     public byte[] WorkerKey(long worker) => Worker[$"{worker:x}"];

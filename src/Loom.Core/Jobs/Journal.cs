@@ -40,7 +40,7 @@ internal sealed class Journal(HeldJob held)
                     CalledAt = entry.State == JobState.Waiting ? Entries.Revision : entry.CalledAt,
                     IsCancelled = false,
                 },
-                [Missing(keys.Ready[id]), Missing(keys.Running[id]), Missing(keys.Parked[id])],
+                keys.IsNotOpen(id),
                 [.. writes, keys.Done.Delete(id), keys.FailedChild.Delete(id), .. more]
             )
             .ConfigureAwait(false);

@@ -111,7 +111,7 @@ internal static class Timetable
         Operation[] fire = [Onward(id), Enqueue(keys, id, job, schedule)];
         if (schedule is { Options.SkipIfRunning: true, LastJob: { } last })
         {
-            fire = [new NestedOperation(new(HasEnded(keys, last), fire, [Onward(last)]))];
+            fire = [new NestedOperation(new(keys.IsNotOpen(last), fire, [Onward(last)]))];
         }
 
         return new Transaction([ModRevision(key) == modRevision, Missing(keys.Control[QueueControl.Paused])], fire, []);
@@ -128,7 +128,7 @@ internal static class Timetable
             $"{schedule.Name}@{now.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fff}Z"
         );
         Compare[] lastHasEnded = schedule is { Options.SkipIfRunning: true, LastJob: { } last }
-            ? HasEnded(keys, last)
+            ? keys.IsNotOpen(last)
             : [];
         JobRecord job = schedule.Options.ForJobs().ToRecord(now);
         return new Transaction(
@@ -154,9 +154,6 @@ internal static class Timetable
 
     private static NestedOperation Enqueue(JobKeys keys, string id, JobRecord job, JobSchedule schedule) =>
         new(JobWrites.AddIfFree(keys, NewJob.Of(id, job, schedule.Payload)));
-
-    private static Compare[] HasEnded(JobKeys keys, string id) =>
-        [Missing(keys.Ready[id]), Missing(keys.Running[id]), Missing(keys.Parked[id])];
 
     /// <summary>Cronos wants both days to match, and crontab either. A schedule that is stored already goes on.</summary>
     private static void RequireOneKindOfDay(string cron)
