@@ -236,14 +236,16 @@ public sealed class UndoTests
     }
 
     [Test]
-    public async Task An_undo_that_a_version_has_dropped_fails_visibly()
+    public async Task An_undo_that_a_version_has_dropped_fails_visibly_and_runs_when_the_step_is_back()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        async Task WithStepAsync(JobClaim job, CancellationToken ct)
         {
             await queue.Step(job, "disk");
             await job.SleepAsync("pause", FromDays(1));
-        };
+        }
+
+        queue["main"] = WithStepAsync;
         await queue.BeginAsync(new() { MaxAttempts = 1 });
 
         queue["main"] = (_, _) => Task.CompletedTask;
@@ -251,7 +253,11 @@ public sealed class UndoTests
 
         JobInfo dead = await queue.RunAsync();
         Assert.That(dead.State, Is.EqualTo(JobState.Dead));
-        Assert.That(dead.Error, Does.Contain("has not come to the step 'disk'"));
+        Assert.That(dead.Error, Does.Contain("has not come to the step 'disk'").And.Contain("Deploy a version"));
+
+        queue["main"] = WithStepAsync;
+        await queue.Jobs.RetryAsync(Id);
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Cancelled, "disk, undo disk")));
     }
 
     [Test]
