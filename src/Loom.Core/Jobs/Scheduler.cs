@@ -34,7 +34,8 @@ internal sealed class Scheduler(WorkerParts worker)
             due.Add(write, one);
         }
 
-        LoomException?[] refusals = await Task.WhenAll(due.Keys.Select(SendAsync))
+        LoomException?[] refusals = await worker
+            .Shared.AtOnce(() => Task.WhenAll(due.Keys.Select(SendAsync)))
             .WaitAsync(stop)
             .ConfigureAwait(false);
         foreach (

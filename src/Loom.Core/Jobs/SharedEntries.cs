@@ -73,6 +73,15 @@ internal sealed class SharedEntries(TransactionRunner run)
         return waiter.Task;
     }
 
+    /// <summary>The transactions that a function sends wait together, also if a sender is idle.</summary>
+    public T AtOnce<T>(Func<T> send)
+    {
+        lock (gate)
+        {
+            return send();
+        }
+    }
+
     private async Task SendAllAsync()
     {
         for (bool isFirst = true; Take(isFirst) is { } batch; isFirst = false)

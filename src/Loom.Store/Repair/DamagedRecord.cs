@@ -64,4 +64,7 @@ internal enum DamageStage
 
     /// <summary>Compaction has dropped it.</summary>
     Needless,
+
+    /// <summary>It was stored anew after its finder had read it, so it is not noted.</summary>
+    Moved,
 }

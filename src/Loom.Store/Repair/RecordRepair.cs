@@ -66,11 +66,17 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
         }
     }
 
-    public DamagedRecord Note(RecordKey at, string place, long now)
+    /// <summary>A repair moves a record before it forgets it. So one damage counts once, also if a finder comes late.</summary>
+    public DamagedRecord Note(RecordKey at, string place, long now, Func<bool>? hasMoved = null)
     {
         lock (gate)
         {
-            return noted.GetValueOrDefault(at) ?? (noted[at] = new DamagedRecord(at, place, now));
+            return noted.GetValueOrDefault(at)
+                ?? (
+                    hasMoved?.Invoke() == true
+                        ? new(at, place, now) { Stage = DamageStage.Moved }
+                        : noted[at] = new(at, place, now)
+                );
         }
     }
 

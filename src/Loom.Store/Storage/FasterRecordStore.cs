@@ -71,7 +71,7 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 
         device.Reserve.BeginAt(store.Log.TailAddress);
         repair = new(this, options.Sources, options.Log);
-        repairs = new(repair, errors);
+        repairs = new(repair, addresses, device.Files, errors);
         scrub = new(device, hints, () => checkpoints?.Durable.End ?? 0, addresses, repairs, options, errors);
         disk = new(device.Files, device.PageBytes, device.SegmentBytes, errors);
         reads = new(addresses, memory, disk, errors, Repair);
@@ -99,7 +99,7 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 
         foreach (RecordKey at in from?.Damaged.TakeWhile(_ => !repair.IsFull) ?? [])
         {
-            Note(at);
+            Note(at, addresses.Find(at));
         }
     }
 
@@ -303,10 +303,11 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 
     bool IStoredRecords.TryReadIntact(RecordKey at, out ReadOnlyMemory<byte> stored)
     {
+        long address = addresses.Find(at);
         bool isIntact = reads.TryReadIntact(at, out stored);
-        if (!isIntact && addresses.Find(at) != 0 && !repair.IsFull)
+        if (!isIntact && address != 0 && !repair.IsFull)
         {
-            Note(at);
+            Note(at, address);
         }
 
         return isIntact;
@@ -345,16 +346,16 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
 
     void IStoredRecords.Forget(RecordKey at) => addresses.Forget(at);
 
-    private void Note(RecordKey at)
+    private void Note(RecordKey at, long address)
     {
         scrub.Hasten();
-        repairs.Note(at, device.Files.Describe(addresses.Find(at)));
+        repairs.Note(at, address);
     }
 
-    private ReadOnlyMemory<byte> Repair(RecordKey at)
+    internal ReadOnlyMemory<byte>? Repair(RecordKey at, long address)
     {
         scrub.Hasten();
-        return repairs.Read(at, device.Files.Describe(addresses.Find(at)));
+        return repairs.Read(at, address);
     }
 
     public void Remove(RecordKey key)

@@ -84,6 +84,10 @@ internal sealed class RecordAddresses
         return found;
     }
 
+    /// <summary>Those of the records that have not moved to an address from <paramref name="until"/> on, and are not forgotten.</summary>
+    public IEnumerable<(RecordKey At, long Address)> Below(long until, IEnumerable<RecordKey> records) =>
+        records.Select(at => (At: at, Address: Find(at))).Where(one => one.Address != 0 && one.Address < until);
+
     /// <summary>For a scan: gathers the records that are stored as stubs.</summary>
     public StoredVisitor StubsTo(List<RecordKey> stubs) =>
         (address, at, stored) =>

@@ -236,10 +236,11 @@ internal sealed class RecordReclaim
         long stubsFrom = Environment.TickCount64 + keepLost;
         do
         {
-            damaged.RemoveAll(at => addresses.Find(at) is var address && (address == 0 || address >= until));
-            foreach (RecordKey at in damaged)
+            (RecordKey At, long Address)[] left = [.. addresses.Below(until, damaged)];
+            damaged = [.. left.Select(one => one.At)];
+            foreach ((RecordKey at, long address) in left)
             {
-                DamagedRecord record = repair.NoteWhenRoom(at, scan.Describe(addresses.Find(at)));
+                DamagedRecord record = repair.NoteWhenRoom(at, address);
                 record.MustMove = Environment.TickCount64 >= stubsFrom;
             }
         } while (damaged.Count > 0 && repair.Wait(1000));

@@ -137,9 +137,9 @@ internal sealed class RecordScrub(
         List<RecordKey> stubs = [];
         List<RecordKey> damaged =
             from < until ? scan.FindDamaged(from, until, addresses, addresses.StubsTo(stubs)) : [];
-        foreach (RecordKey at in damaged.Concat(stubs).TakeWhile(_ => !closed))
+        foreach ((RecordKey at, long address) in addresses.Below(until, damaged.Concat(stubs)).TakeWhile(_ => !closed))
         {
-            repair.NoteWhenRoom(at, scan.Describe(addresses.Find(at)));
+            repair.NoteWhenRoom(at, address);
         }
 
         scrubbed = until;

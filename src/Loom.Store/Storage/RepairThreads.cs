@@ -7,7 +7,12 @@ namespace Loom.Store.Storage;
 /// Drives the repair of a store, and lets the finders of damage wait for it. One thread fetches and another writes:
 /// the applier may wait for a copy while it holds the lock that the write needs. A store without damage has neither.
 /// </summary>
-internal sealed class RepairThreads(RecordRepair repair, RecordErrors errors)
+internal sealed class RepairThreads(
+    RecordRepair repair,
+    RecordAddresses addresses,
+    RecordFiles files,
+    RecordErrors errors
+)
 {
     /// <summary>A record is settled in some seconds, unless the disk or each of many members is slow.</summary>
     private const int MaxWaitMilliseconds = 15_000;
@@ -23,9 +28,9 @@ internal sealed class RepairThreads(RecordRepair repair, RecordErrors errors)
     private static long Now => Environment.TickCount64;
 
     /// <summary>Returns at once.</summary>
-    public DamagedRecord Note(RecordKey at, string place, bool isAwaited = false)
+    public DamagedRecord Note(RecordKey at, long address, bool isAwaited = false)
     {
-        DamagedRecord record = repair.Note(at, place, Now);
+        DamagedRecord record = repair.Note(at, files.Describe(address), Now, () => addresses.Find(at) != address);
         record.IsAwaited |= isAwaited;
         lock (signal)
         {
@@ -42,18 +47,19 @@ internal sealed class RepairThreads(RecordRepair repair, RecordErrors errors)
     }
 
     /// <summary>For the threads of the store, which may find millions: waits while too many are noted.</summary>
-    public DamagedRecord NoteWhenRoom(RecordKey at, string place)
+    public DamagedRecord NoteWhenRoom(RecordKey at, long address)
     {
         while (repair.IsFull && Wait(1000)) { }
 
-        return Note(at, place);
+        return Note(at, address);
     }
 
     /// <summary>Waits for a copy. Without one it gives the stub; it gives nothing of a record that compaction has dropped.</summary>
+    /// <returns>Null: the record has another address by now.</returns>
     /// <exception cref="LoomException">Corruption: there is neither a copy nor a stub.</exception>
-    public ReadOnlyMemory<byte> Read(RecordKey at, string place)
+    public ReadOnlyMemory<byte>? Read(RecordKey at, long address)
     {
-        DamagedRecord record = Note(at, place, isAwaited: true);
+        DamagedRecord record = Note(at, address, isAwaited: true);
         lock (signal)
         {
             for (long until = Now + MaxWaitMilliseconds; record.Stage == DamageStage.Wanted && Now < until; Wait(100))
@@ -65,7 +71,8 @@ internal sealed class RepairThreads(RecordRepair repair, RecordErrors errors)
         return record.Stage switch
         {
             DamageStage.Fetched => record.Copy,
-            DamageStage.Needless => default,
+            DamageStage.Needless => ReadOnlyMemory<byte>.Empty,
+            DamageStage.Moved => default(ReadOnlyMemory<byte>?),
             _ => record.Stub ?? throw Unknown(record),
         };
     }

@@ -17,7 +17,7 @@ internal sealed class VerifiedReads(
     MemoryPages memory,
     DiskReads disk,
     RecordErrors errors,
-    Func<RecordKey, ReadOnlyMemory<byte>> repair
+    Func<RecordKey, long, ReadOnlyMemory<byte>?> repair
 ) : IRecordReads
 {
     /// <summary>Reads of one caller that wait for the disk together.</summary>
@@ -139,7 +139,12 @@ internal sealed class VerifiedReads(
             }
 
             disk.LeaveIfAsynchronous();
-            record = repair(key);
+            if (repair(key, address) is not { } copy)
+            {
+                return TryRead(key, null, out record);
+            }
+
+            record = copy;
         }
 
         // A record or a piece that is gone: compaction has overtaken the read.

@@ -49,6 +49,11 @@ internal sealed class RepairTests
             Assert.That(own.Answers(), Is.EqualTo(other.Answers()));
             await Wait.UntilAsync(() => own.Machine.WantsCheckpoint);
             own.Checkpoint();
+            Assert.That(
+                own.Records.Repair(new(2, 0), address: 64),
+                Is.Null,
+                "a reader that has met the damage comes late"
+            );
             Assert.That(own.Records.Damage.Repaired, Is.EqualTo(1));
             Assert.That(fetchedBytes, Is.InRange(ValueBytes, ValueBytes + 100));
         }

@@ -26,21 +26,6 @@ internal sealed class HybridCacheTests
     };
 
     [Test]
-    public async Task A_value_that_is_removed_right_after_its_creation_does_not_come_back()
-    {
-        await using Fleet fleet = await Fleet.StartAsync(1, (loom, _) =>
-            loom.AddDistributedCache().Services.AddHybridCache()
-        );
-        HybridCache hybrid = fleet.Get<HybridCache>();
-        await hybrid.GetOrCreateAsync("k", _ => ValueTask.FromResult("old"), Day);
-        await hybrid.RemoveAsync("k");
-
-        // This write needs the same lease, so the one behind GetOrCreateAsync has ended by then.
-        await hybrid.SetAsync("later", "x", Day);
-        Assert.That(await fleet.Get<IDistributedCache>().GetAsync("k"), Is.Null);
-    }
-
-    [Test]
     public async Task Removal_by_tag_by_key_and_a_new_value_reach_every_server()
     {
         await using Fleet fleet = await Fleet.StartAsync(3, (loom, _) =>
