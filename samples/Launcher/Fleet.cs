@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Reflection;
 
 namespace Loom.Samples;
 
@@ -60,9 +59,11 @@ public sealed partial class Fleet : IDisposable
         own["Loom:DataDirectory"] = DirectoryOf(server);
         own["Kestrel:Endpoints:Http:Url"] = server.Url;
         own["Logging:LogLevel:Microsoft.AspNetCore"] = "Warning";
-        string program = Assembly.GetEntryAssembly()!.Location;
         string dotnet = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet";
-        ProcessStartInfo start = new(dotnet, [program, .. Settings.Concat(own).Select(s => $"--{s.Key}={s.Value}")])
+        ProcessStartInfo start = new(
+            dotnet,
+            [server.Program, .. Settings.Concat(own).Select(s => $"--{s.Key}={s.Value}")]
+        )
         {
             WorkingDirectory = AppContext.BaseDirectory,
             Environment = { [Launcher.ServerVariable] = "1" },

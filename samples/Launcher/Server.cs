@@ -1,3 +1,4 @@
+using System.Reflection;
 using Loom.TestSupport;
 
 namespace Loom.Samples;
@@ -14,6 +15,9 @@ public sealed class Server(string name)
 
     /// <summary>Where a server that calls <c>MapLoom</c> answers <c>loom</c> and <c>etcdctl</c>.</summary>
     public string LoomUrl { get; } = FreeUrl();
+
+    /// <summary>The assembly that the server runs from its next start on. Default: this program.</summary>
+    public string Program { get; set; } = Assembly.GetEntryAssembly()!.Location;
 
     internal string PeerUrl { get; } = FreeUrl();
 

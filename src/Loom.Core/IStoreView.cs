@@ -26,6 +26,9 @@ internal interface IStoreView
 
     StoreHistory History { get; }
 
+    /// <summary>In ns. 0: a client would need a round trip for it.</summary>
+    long ClusterTime => 0;
+
     /// <summary>This is the store of another identity.</summary>
     bool IsView { get; }
 

@@ -110,6 +110,8 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
 
     StoreHistory IStoreView.History => Volatile.Read(ref access)?.Replica.Machine.History ?? StoreHistory.Endless;
 
+    long IStoreView.ClusterTime => Replica.ClusterTime;
+
     bool IStoreView.IsView => !Access.Trusts;
 
     private CallerAccess Access => Volatile.Read(ref access) ?? throw NodeErrors.NotOpen();

@@ -15,7 +15,6 @@ internal static class JobsCommand
         "takeover",
         "schedules",
         "step-time",
-        "provisionings",
         "signals",
         "delayed",
     ];

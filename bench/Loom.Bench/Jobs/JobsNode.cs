@@ -16,7 +16,6 @@ internal sealed class JobsNode(ILoomReplica store)
     public const string Failed = "failed: ";
 
     private readonly TakeoverJobs takeover = new(store);
-    private readonly ProvisioningJobs provisionings = new(store);
     private MemberLoad? load;
 
     private MemberLoad Load => load ?? throw new InvalidOperationException("No load was started.");
@@ -93,14 +92,6 @@ internal sealed class JobsNode(ILoomReplica store)
                 return takeover.Finished();
             case ["audit", var count]:
                 return await takeover.AuditAsync(Number(count));
-            case ["enqueue-provisionings", var count]:
-                await provisionings.EnqueueAsync(Number(count));
-                return true;
-            case ["run-provisionings"]:
-                provisionings.StartWorker();
-                return true;
-            case ["audit-provisionings", var count]:
-                return provisionings.Audit(Number(count));
             default:
                 throw new InvalidOperationException($"The command '{line}' is unknown.");
         }

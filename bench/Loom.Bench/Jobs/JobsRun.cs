@@ -36,7 +36,6 @@ internal static class JobsRun
         (string Part, Func<string, int, CancellationToken, Task<string>> RunAsync, int Size)[] runs =
         [
             ("step-time", StepsAtScale.StepTimeAsync, 100),
-            ("provisionings", StepsAtScale.ProvisioningsAsync, 1000),
             ("signals", StepsAtScale.SignalsAsync, 100_000),
             ("delayed", JobsAtScale.DelayedAsync, 1_000_000),
         ];

@@ -7,7 +7,7 @@ using static System.FormattableString;
 
 namespace Loom.Bench.Jobs;
 
-/// <summary>The time of a step between datacenters, jobs that wait for signals, and provisionings while a datacenter dies.</summary>
+/// <summary>The time of a step between datacenters, and jobs that wait for signals.</summary>
 internal static class StepsAtScale
 {
     private const int RoundTrip = 40;
@@ -103,30 +103,5 @@ internal static class StepsAtScale
         return Invariant(
             $"{count:N0} jobs that wait for a signal, on one member: {without - empty:0} MiB of heap in the store. The worker that began them holds {withFirst - without:0.0} MiB, and a new one adds {withSecond - without:0.0} MiB. With 16 senders, a job wakes {times[count / 2]:0} ms after the call of its signal in the median, and {times[^1]:0} ms at most."
         );
-    }
-
-    /// <summary>The leader gets kill -9 when a third of the steps is done.</summary>
-    public static async Task<string> ProvisioningsAsync(string root, int count, CancellationToken token)
-    {
-        await using JobsPeer peer = new(root);
-        await peer.StartAsync(token);
-        int victim = await peer.LeaderAsync(token);
-        int other = (victim + 1) % 3;
-        int steps = count * ProvisioningJobs.StepsOfJob;
-        await peer.CallAsync<bool>(other, $"enqueue-provisionings {count}", token);
-        Stopwatch watch = Stopwatch.StartNew();
-        await peer.CallAllAsync<bool>([0, 1, 2], "run-provisionings", token);
-        ProvisioningAudit audit = new(0, 0, 0, 0);
-        async Task<ProvisioningAudit> AuditAsync() =>
-            audit = await peer.CallAsync<ProvisioningAudit>(other, $"audit-provisionings {count}", token);
-        await JobLoad.UntilAsync("a third of the steps", async () => (await AuditAsync()).Steps > steps / 3, token);
-        peer.Node(victim).Kill();
-        long atKill = audit.Steps;
-        await JobLoad.UntilAsync("the end of all provisionings", async () => (await AuditAsync()).Jobs == count, token);
-        return audit.Steps == steps && audit.Twice == 0
-            ? Invariant(
-                $"{audit.Jobs:N0} provisionings of seven steps, with kill -9 of the leader after {atKill:N0} steps: all done after {watch.Elapsed.TotalSeconds:0.0} s. {audit.Steps:N0} steps were recorded, {audit.Twice} twice, and {audit.Takeovers} after a takeover."
-            )
-            : throw new InvalidOperationException($"The audit of the provisionings has failed: {audit}");
     }
 }

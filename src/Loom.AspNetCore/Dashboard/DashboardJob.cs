@@ -102,7 +102,7 @@ internal static class DashboardJob
         {
             { Undo: JobUndoState.Failed } => 0,
             { State: JobState.Dead } => 1,
-            { State: JobState.Waiting } or { Undo: JobUndoState.Running } => 2,
+            { State: JobState.Waiting or JobState.Running } or { Undo: JobUndoState.Running } => 2,
             _ => 3,
         };
 

@@ -390,7 +390,7 @@ internal static class Checks
         "jobs-dead",
         "A queue has dead jobs",
         "These jobs have failed for good, or their undo has. Their work is not done, and the store forgets them after some time.",
-        "Read their errors: loom jobs list QUEUE --state dead. Mend the cause, and use loom jobs retry. Or forget them: loom jobs purge QUEUE --state dead."
+        "Read their errors: loom jobs list QUEUE --state dead. Mend the cause, and use loom jobs retry, which begins an undone job anew. Or forget them: loom jobs purge QUEUE --state dead."
     );
 
     public static readonly Check JobsNotTaken = Add(

@@ -96,23 +96,22 @@ internal sealed class HandlerRun(HeldJob held, CancellationToken stop)
     }
 
     /// <summary>For a fault that no retry mends. The job is not undone, so it can go on with a mended handler.</summary>
-    public void HaltForMistake(string error)
-    {
-        string advice =
-            $"{error} Nothing was undone. Mend the cause and retry the job, or cancel it to undo its steps.";
+    public RunEnd Mistake(string error) => new("dead", (job, now) =>
+        {
+            // A job must not end before its children, whose data lies within its own. This runs when no write is under way.
+            bool waits =
+                job.EndsAs is null && calls is not null && Journal.Entries.All.Exists(entry => entry.IsOpenChild);
+            string undo = waits || HasUndo ? ", or cancel it to undo its steps" : "";
+            string advice = $"{error} Nothing was undone. Mend the cause and retry the job{undo}.";
+            return waits
+                ? job.Suspended("its children", null) with
+                {
+                    Error = JobRecord.Cut(advice),
+                }
+                : RunEnd.PutAside(advice, HasUndo).Change(job, now);
+        });
 
-        // A job must not end before its children, whose data lies within its own. This runs when no write is under way.
-        Halt(
-            new("dead", (job, now) =>
-                job.EndsAs is null && Journal.Entries.All.Exists(entry => entry.IsOpenChild)
-                    ? job.Suspended("its children", null) with
-                    {
-                        Error = JobRecord.Cut(advice),
-                    }
-                    : RunEnd.PutAside(advice, HasUndo).Change(job, now)
-            )
-        );
-    }
+    public void HaltForMistake(string error) => Halt(Mistake(error));
 
     /// <summary>For an exception of Loom's own work for the job.</summary>
     public void HaltFor(Exception exception)
@@ -138,7 +137,7 @@ internal sealed class HandlerRun(HeldJob held, CancellationToken stop)
         }
     }
 
-    public Task<object?> Add(StepCall call)
+    public void Add(StepCall call)
     {
         StepWork.RequireOutside(this);
         bool? isNew = OpenForHandler().Add(call);
@@ -150,7 +149,6 @@ internal sealed class HandlerRun(HeldJob held, CancellationToken stop)
         }
 
         _ = isNew is null && NoteLate();
-        return call.Task;
     }
 
     /// <summary>A write of the handler's own. The job does not leave its worker meanwhile.</summary>
@@ -226,7 +224,8 @@ internal sealed class HandlerRun(HeldJob held, CancellationToken stop)
         {
             if (calls is null)
             {
-                (Journal, calls) = (new Journal(held), new StepCalls());
+                Journal = new Journal(held);
+                calls = new StepCalls(Journal.Entries);
                 held.Changed = () => Calls.Wake();
                 _ = held.Token.UnsafeRegister(static own => ((StepCalls)own!).Wake(), calls);
                 firstCall?.SetResult();

@@ -105,7 +105,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             catch (LoomException refusal) when (SharedEntries.IsTooLarge(refusal))
             {
                 // No request can hold the result. Given back, the job would run for ever.
-                await EndAsync(Failed(refusal)).ConfigureAwait(false);
+                await EndAsync(NotStored(refusal)).ConfigureAwait(false);
             }
             catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
             {
@@ -179,14 +179,29 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             return null;
         }
 
-        return Failed(exception);
+        return
+            (exception is not null && exception == job.RefusedResult)
+            || (job.TriedToEnd && exception is LoomException large && SharedEntries.IsTooLarge(large))
+            ? NotStored(exception)
+            : Failed(exception);
     }
+
+    private RunEnd NotStored(Exception refusal) =>
+        job.Run.Mistake($"The job's result {JobValues.WhyNotStored(refusal)}");
 
     private RunEnd Left(Exception exception)
     {
         Log.JobLeft(held.Id, held.Keys.Queue, exception.Message);
         held.Worker.View.NoteUnreadable(held.Id, held.Record);
-        return RunEnd.Unreadable($"The worker {held.Record.Worker} has left the job: {exception.Message}");
+        string? signal = (exception as UnreadableJobException)?.Signal;
+        string advice =
+            exception is LoomException { Code: LoomErrorCode.PermissionDenied } ? " Then retry the job."
+            : signal is null ? ""
+            : " Or send the signal again, with a value that this version can read.";
+        return RunEnd.Unreadable(
+            $"The worker {held.Record.Worker} has left the job: {exception.Message}{advice}",
+            signal
+        );
     }
 
     private RunEnd Failed(Exception? exception)

@@ -42,7 +42,6 @@ public sealed partial class JobClaim
                     return () => JobValues.Write(value, Held.Store.JsonOptions);
                 },
                 Undo = undo is null ? null : (value, token) => undo((T)value!, token),
-                Read = ReaderOf<T>($"The result of the step '{name}'"),
             }
         );
     }
@@ -107,26 +106,27 @@ public sealed partial class JobClaim
 
     /// <summary>Waits, by the cluster's date. A job that only waits leaves its worker, and keeps its place in its order.</summary>
     /// <param name="name">As for a step.</param>
-    /// <param name="delay">Counts from the first run that has come here. From zero to 100 years.</param>
+    /// <param name="delay">Counts from the first run that has come here. At most 100 years. A negative one ends at once.</param>
     public Task SleepAsync(string name, TimeSpan delay)
     {
-        JobOptions.CheckWait(delay);
+        JobOptions.CheckWait(delay = NotNegative(delay));
         return Add<NoResult?>(new(JobStepKind.Sleep, name) { Delay = delay });
     }
 
     /// <summary>Waits for the value of <see cref="LoomJobs.SignalAsync"/>. One that has come before the wait counts.</summary>
     /// <param name="name">The signal's name. Each wait needs its own, and no step may have it.</param>
-    /// <param name="timeout">Counts from the first run that has come here. From zero to 100 years.</param>
-    /// <exception cref="StepFailedException">No signal has come in time. A later one is refused.</exception>
+    /// <param name="timeout">As the delay of <see cref="SleepAsync"/>, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
+    /// <exception cref="StepFailedException">No signal has come in time. A later one is refused. A handler must not go on from a timeout without awaiting it.</exception>
     public Task<T> WaitForSignalAsync<T>(string name, TimeSpan timeout)
     {
-        JobOptions.CheckWait(timeout);
+        JobOptions.CheckWait(
+            timeout = timeout == Timeout.InfiniteTimeSpan ? JobRecord.LongestWait : NotNegative(timeout)
+        );
         return Add<T>(
             new(JobStepKind.Signal, name)
             {
                 Delay = timeout,
                 Options = new() { MayFail = true },
-                Read = ReaderOf<T>($"The signal '{name}'"),
             }
         );
     }
@@ -137,10 +137,10 @@ public sealed partial class JobClaim
     /// </summary>
     /// <param name="name">As for a step. The child's id is this job's, then <c>/:</c>, then this name.</param>
     /// <param name="payload">Its type gives the kind.</param>
-    /// <param name="options">As for an enqueue, without a key. Default: this job's priority and attempts.</param>
-    /// <param name="queue">Default: this job's, in which a host takes only kinds that it handles. The workers of both queues need rights to both.</param>
+    /// <param name="options">As for an enqueue, without a key. Default: this job's priority and attempts, and in its queue its concurrency key.</param>
+    /// <param name="queue">Default: this job's, in which a host takes only kinds that it handles. The workers of both queues need rights to both, and to that of the topmost job.</param>
     /// <param name="mayFail">As <see cref="StepOptions.MayFail"/>.</param>
-    /// <returns>What the child has given to <see cref="SetResult"/>, or the default of the type.</returns>
+    /// <returns>What the child has given to <see cref="SetResult"/>. Without that it is null, so a type such as int cannot be read.</returns>
     /// <exception cref="StepFailedException">Only with <paramref name="mayFail"/>: the child is dead or cancelled.</exception>
     public Task<TResult> CallAsync<TJob, TResult>(
         string name,
@@ -171,16 +171,25 @@ public sealed partial class JobClaim
 
         JobRecord record = JobKindAttribute.Add<TJob>(options).ToRecord(Held.Store.Time.GetUtcNow(), Held.Record) with
         {
+            Nonce = BitConverter.ToInt64(StepWork.HashOf(Held, id)),
             ParentQueue = Held.Keys.Queue,
             ParentOrders = orders,
             ParentData = Held.Keys.DataOf(Held.Record).Text(""),
         };
+        if (record.ConcurrencyKey is null && queue == Held.Keys.Queue)
+        {
+            record = record with
+            {
+                ConcurrencyKey = Held.Record.ConcurrencyKey,
+                ConcurrencyLimit = Held.Record.ConcurrencyLimit,
+            };
+        }
+
         return Add<TResult>(
             new(JobStepKind.Child, name)
             {
                 Options = new() { MayFail = mayFail },
                 Child = (queue, NewJob.Of(id, record, Held.Worker.Queue.ToBytes(payload))),
-                Read = ReaderOf<TResult>($"The result of the child '{name}'"),
             }
         );
     }
@@ -195,15 +204,25 @@ public sealed partial class JobClaim
         bool mayFail = false
     ) => CallAsync<TJob, NoResult?>(name, payload, options, queue, mayFail);
 
-    private static async Task<T> TypedAsync<T>(Task<object?> call) => (T)(await call.ConfigureAwait(false))!;
-
-    private Func<ReadOnlyMemory<byte>, object?> ReaderOf<T>(string subject) =>
-        bytes => typeof(T) == typeof(NoResult) ? null : JobValues.Read<T>(subject, bytes, Held.Store.JsonOptions);
+    /// <summary>A handler computes the time until a date again in each run, also after that date.</summary>
+    private static TimeSpan NotNegative(TimeSpan wait) => wait < TimeSpan.Zero ? TimeSpan.Zero : wait;
 
     private Task<T> Add<T>(StepCall call)
     {
         JobKeys.CheckNewId(call.Name, "name");
-        return TypedAsync<T>(Run.Add(call));
+        TaskCompletionSource<T> end = new();
+        call.Read = bytes =>
+            typeof(T) == typeof(NoResult)
+                ? null
+                : JobValues.ReadRequired<T>(
+                    $"The value of the {call.NewEntry(default).Subject}",
+                    bytes,
+                    Held.Store.JsonOptions
+                );
+        call.End = (value, failure) =>
+            _ = failure is null ? end.TrySetResult(value is T typed ? typed : default!) : end.TrySetException(failure);
+        Run.Add(call);
+        return end.Task;
     }
 
 #pragma warning disable CA1812 // Its only value is null.

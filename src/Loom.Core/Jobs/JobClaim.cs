@@ -49,6 +49,9 @@ public sealed partial class JobClaim
     /// <summary>The handler tried to complete or fail the job, with or without success.</summary>
     internal bool TriedToEnd { get; private set; }
 
+    /// <summary>If the handler throws this on, it has a mistake, which no further attempt mends.</summary>
+    internal NotSupportedException? RefusedResult { get; private set; }
+
     /// <summary>The job's payload.</summary>
     /// <exception cref="LoomException">
     /// UnreadableRecord: the job is of another kind, or the type cannot hold the whole payload. If the handler throws this
@@ -172,11 +175,19 @@ public sealed partial class JobClaim
     public void SetResult<T>(T result)
     {
         StepWork.RequireOutside(Run);
-        this.result = Held.HasEnded
-            ? throw new InvalidOperationException(
-                $"The job {Id} has ended. Call this before its completion. Nothing was written."
-            )
-            : JobValues.Write(result, Held.Store.JsonOptions);
+        try
+        {
+            this.result = Held.HasEnded
+                ? throw new InvalidOperationException(
+                    $"The job {Id} has ended. Call this before its completion. Nothing was written."
+                )
+                : JobValues.Write(result, Held.Store.JsonOptions);
+        }
+        catch (NotSupportedException refusal)
+        {
+            RefusedResult = refusal;
+            throw;
+        }
     }
 
     internal RunEnd Completion() => RunEnd.Completed(result, Run.HasUndo, Held.Worker.Options.KeepDone);

@@ -22,5 +22,6 @@ internal static class JobEvents
     public static readonly EventId StepFailed = new(3113, nameof(StepFailed));
     public static readonly EventId JobLeft = new(3114, nameof(JobLeft));
     public static readonly EventId HandlerHangs = new(3115, nameof(HandlerHangs));
+    public static readonly EventId StepPassedOver = new(3116, nameof(StepPassedOver));
     public static readonly EventId SchedulePulledBack = new(3160, nameof(SchedulePulledBack));
 }

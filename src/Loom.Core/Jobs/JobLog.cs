@@ -44,6 +44,15 @@ internal static class JobLog
             message
         );
 
+    public static void StepPassedOver(this ILogger log, string job, string queue, string step) =>
+        log.LogWarning(
+            JobEvents.StepPassedOver,
+            "The handler of the job {Job} in {Queue} has returned without the {Step}, which an earlier run has recorded. Unless a new version has dropped it, a name or a branch rests on a value that is no step's result.",
+            job,
+            queue,
+            step
+        );
+
     public static void HandlerHangs(this ILogger log, string job, string queue) =>
         log.LogWarning(
             JobEvents.HandlerHangs,

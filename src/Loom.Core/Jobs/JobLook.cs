@@ -119,13 +119,17 @@ internal sealed class JobLook(WorkerParts worker)
         }
 
         Transaction change = new(conditions, writes, []);
-        bool isDone = (await worker.Shared.RunAsync(change).WaitAsync(stop).ConfigureAwait(false)).Succeeded;
-        if (isDone && job is { Record.IsOpen: true } && (runs || next!.State == JobState.Dead))
+        TransactionResult result = await worker.Shared.RunAsync(change).WaitAsync(stop).ConfigureAwait(false);
+        if (
+            (result.Succeeded || result.Deduplicated)
+            && job is { Record.IsOpen: true }
+            && (runs || next!.State == JobState.Dead)
+        )
         {
             await TellIfDeadAsync(id, stop).ConfigureAwait(false);
         }
 
-        return isDone;
+        return result.Succeeded;
     }
 
     private async Task<bool> IsAbandonedAsync(StoredJob job, CancellationToken stop) =>

@@ -58,6 +58,8 @@ internal sealed partial record JobRecord
             DueAt = null,
             WaitsFor = null,
             WokenAt = null,
+            Unread = null,
+            UnreadSignal = null,
             Worker = worker,
             WorkerId = workerId,
             Slot = slot,

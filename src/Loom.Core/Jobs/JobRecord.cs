@@ -55,6 +55,9 @@ internal sealed partial record JobRecord
     /// <summary>The round that began when the job last went on after its end. Only earlier failures are taken back.</summary>
     public int Revival { get; set; }
 
+    /// <summary>An undo that has failed in an earlier round than this counts as done.</summary>
+    public int SkipsUndoBefore { get; set; }
+
     /// <summary>How often the job has begun anew after an undo.</summary>
     public int Restarts { get; set; }
 
@@ -71,6 +74,12 @@ internal sealed partial record JobRecord
     public string? Error { get; set; }
 
     public string? UndoError { get; set; }
+
+    /// <summary>Why the last worker could not read the job (J14). The next claim clears it.</summary>
+    public string? Unread { get; set; }
+
+    /// <summary>The signal that it could not read, and that a caller may replace.</summary>
+    public string? UnreadSignal { get; set; }
 
     /// <summary>As JSON.</summary>
     public ReadOnlyMemory<byte> Failures { get; set; }
@@ -160,7 +169,10 @@ internal sealed partial record JobRecord
             EndsAs = EndsAs,
             IsUndone = IsUndone,
             Worker = Worker,
-            Error = UndoError is null ? Error : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}",
+            Error =
+                Unread is not null && IsOpen ? Unread
+                : UndoError is null ? Error
+                : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}",
             Failures = ReadFailures(),
         };
 
@@ -213,6 +225,9 @@ internal sealed partial record JobRecord
         job.ParentOrders = fields.Of(job.ParentOrders);
         job.Next = fields.Of(job.Next);
         job.Revival = fields.Of(job.Revival);
+        job.SkipsUndoBefore = fields.Of(job.SkipsUndoBefore);
+        job.Unread = fields.Of(job.Unread);
+        job.UnreadSignal = fields.Of(job.UnreadSignal);
     }
 
     private JobFailure[] ReadFailures()

@@ -15,7 +15,7 @@ public enum JobState
     /// <summary>A worker completed the job. The store forgets it after <see cref="JobWorkerOptions.KeepDone"/>.</summary>
     Done = 2,
 
-    /// <summary>The job has failed for good, or its undo has. The store forgets it after <see cref="JobWorkerOptions.KeepDead"/>.</summary>
+    /// <summary>The job has failed for good, or its undo has. Unless steps await their undo, the store forgets it after <see cref="JobWorkerOptions.KeepDead"/>.</summary>
     Dead = 3,
 
     /// <summary>The job was cancelled. The store forgets it after <see cref="JobWorkerOptions.KeepDead"/>.</summary>

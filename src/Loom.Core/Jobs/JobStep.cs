@@ -2,10 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Store;
 
-/// <summary>One line of a job's timeline: a step, a wait or a child. A step appears when its first attempt has ended.</summary>
+/// <summary>One line of a job's timeline: a step, a wait or a child. A step appears when it has ended, or has run for 250 ms.</summary>
 /// <param name="Name">As the handler has given it.</param>
 /// <param name="Kind">Which call has made it.</param>
-/// <param name="State">Waiting, Done, or Dead if it has failed for good.</param>
+/// <param name="State">Waiting, Running (only a step), Done, Dead if it has failed for good, or Cancelled if its job has ended before.</param>
 public sealed record JobStep(string Name, JobStepKind Kind, JobState State)
 {
     private readonly ByBytes result;
@@ -80,7 +80,7 @@ public enum JobUndoState
     /// <summary>The undo runs if the job fails for good, passes its deadline or is cancelled.</summary>
     Possible = 1,
 
-    /// <summary>The undo has begun. It waits for its next attempt, or for the child.</summary>
+    /// <summary>The undo has begun. It has run for 250 ms, or waits for its next attempt or for the child.</summary>
     Running = 2,
 
     /// <summary>The undo has failed for good. A retry of the job repeats it.</summary>

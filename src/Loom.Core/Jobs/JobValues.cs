@@ -10,10 +10,22 @@ internal static class JobValues
     public static bool IsForOtherVersion(Exception? exception) =>
         exception is UnreadableJobException or LoomException { Code: LoomErrorCode.OutdatedMap };
 
+    /// <summary>For the exception of a write of a value: the end of a sentence. Null: another try may store it.</summary>
+    public static string? WhyNotStored(Exception? refusal) =>
+        refusal is NotSupportedException ? $"cannot be stored. {refusal.Message}"
+        : refusal is LoomException large && SharedEntries.IsTooLarge(large)
+            ? $"does not fit into a request. Keep large data elsewhere, and give its name. {large.Message}"
+        : null;
+
     /// <summary>Null is stored as no bytes.</summary>
     /// <exception cref="NotSupportedException">The value would not be read back.</exception>
     public static byte[] Write<T>(T value, JsonSerializerOptions? options)
     {
+        if (value is Task)
+        {
+            throw new NotSupportedException("The value is a task. Await it, and give its result.");
+        }
+
         try
         {
             byte[] bytes = value is null ? [] : StoreJson.Of<T>(options).Write(value);
@@ -28,6 +40,15 @@ internal static class JobValues
             );
         }
     }
+
+    /// <summary>As <see cref="Read"/>, but a value that was never given is not read as 0.</summary>
+    public static T ReadRequired<T>(string subject, ReadOnlyMemory<byte> bytes, JsonSerializerOptions? options) =>
+        bytes.IsEmpty && default(T) is not null && RawBytes<T>.Instance is null
+            ? throw new UnreadableJobException(
+                $"{subject} is missing, and {typeof(T).Name} cannot be null. Ask for a nullable type.",
+                null
+            )
+            : Read<T>(subject, bytes, options);
 
     /// <param name="subject">What the bytes are, for a message.</param>
     /// <param name="bytes">None give the default of a type that holds no bytes.</param>
@@ -64,5 +85,9 @@ internal sealed class UnreadableJobException(string what, Exception? inner)
         LoomErrorCode.UnreadableRecord,
         $"{what} Nothing was applied. Run a version of the application that can read it.",
         inner: inner
-    );
+    )
+{
+    /// <summary>The signal that cannot be read, if no run has gone on from it. Another value may take its place.</summary>
+    public string? Signal { get; set; }
+}
 #pragma warning restore CA1032

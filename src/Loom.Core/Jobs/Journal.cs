@@ -64,7 +64,15 @@ internal sealed class Journal(HeldJob held)
         Func<TransactionBuilder, Task>? commit = null
     )
     {
-        entry = entry with { Round = held.Record.Round, Worker = held.Record.Worker };
+        entry = entry with
+        {
+            Round = held.Record.Round,
+            Worker = held.Record.Worker,
+
+            // Only the holder writes a step, and it may have written that this one runs.
+            ModRevision =
+                entry.Kind == JobStepKind.Step ? Entries.Find(entry.Key)?.ModRevision ?? 0 : entry.ModRevision,
+        };
         PutOperation put = steps.Put(entry.Key, entry.ToBytes());
         Compare[] guards = [stands, ModRevision(put.Key) == entry.ModRevision, .. conditions ?? []];
         ValueTask<TransactionResult> Send(Transaction own, CancellationToken _) =>

@@ -28,6 +28,23 @@ public sealed partial class LoomJobs
         }
     }
 
+    /// <summary>Counts the undo that has failed as done, because you have done it by hand. The undos of earlier steps then run.</summary>
+    /// <param name="id">The job's id. For an undo in a child, that of the topmost job.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <returns>False, and nothing changed: the job is unknown, is a child, or is not dead of a failed undo.</returns>
+    public ValueTask<bool> SkipUndoAsync(string id, CancellationToken cancellationToken = default) =>
+        ChangeAsync(
+            id,
+            (JobRecord job) =>
+                job is { State: JobState.Dead, EndsAs: not null, ParentData: null, Kind: not null }
+                    ? job.Revived(time.GetUtcNow()) with
+                    {
+                        SkipsUndoBefore = job.Round + 1,
+                    }
+                    : null,
+            cancellationToken
+        );
+
     /// <summary>
     /// Cancels a job: it will never be completed. Its open children are cancelled, and its finished steps are undone. A job
     /// that runs has its token cancelled, and stays running until its handler has returned. <see cref="WaitAsync"/> awaits all that.
@@ -76,7 +93,7 @@ public sealed partial class LoomJobs
 
     /// <summary>
     /// Forgets all jobs that matched when the call began, as <see cref="CancelAllAsync"/> cancels them. Of the waiting jobs,
-    /// it leaves children and jobs with finished steps: cancel those.
+    /// it leaves children and jobs with finished steps: cancel those. It also leaves dead jobs whose steps await their undo.
     /// </summary>
     /// <exception cref="ArgumentException">The filter has no state, or that of running jobs.</exception>
     public ValueTask<long> PurgeAsync(JobFilter filter, CancellationToken cancellationToken = default) =>
@@ -85,7 +102,7 @@ public sealed partial class LoomJobs
                 nameof(filter),
                 "Running jobs cannot be purged. Nothing was removed. Cancel them first."
             )
-            : ChangeAllAsync(filter, ForgetOf, cancellationToken);
+            : ChangeAllAsync(filter, job => job?.Record.AwaitsUndo == true ? null : ForgetOf(job), cancellationToken);
 
     /// <summary>
     /// From now on the store refuses each claim, on all servers. Handlers that run go on, and new jobs are taken in.

@@ -11,7 +11,7 @@ public sealed partial class LoomJobs
 
     /// <summary>
     /// Gives a job the value that it awaits with <see cref="JobClaim.WaitForSignalAsync"/>. A signal that comes before the
-    /// wait is kept. The first value stands. To send the same value again does nothing, so you can repeat the call.
+    /// wait is kept. The first value stands, unless the last worker could not read it. To send the same value again does nothing, so you can repeat the call.
     /// </summary>
     /// <param name="id">The job's id.</param>
     /// <param name="name">The signal's name.</param>
@@ -138,8 +138,9 @@ public sealed partial class LoomJobs
             return [];
         }
 
+        bool replaces = job.Record.UnreadSignal == name;
         string? wrong =
-            wait is { State: JobState.Done } ? "It has another value, and the first one stands"
+            wait is { State: JobState.Done } && !replaces ? "It has another value, and the first one stands"
             : job.Record.Settled(now) is not { IsOpen: true, EndsAs: null } ? "The job has ended, or is being undone"
             : wait?.DueAt <= now || (wait is { State: JobState.Dead } && !wait.IsRetried(job.Record))
                 ? "Its wait has timed out"
@@ -148,6 +149,7 @@ public sealed partial class LoomJobs
         {
             State = JobState.Done,
             StartedAt = wait?.StartedAt ?? now,
+            After = wait?.After ?? default,
             EndedAt = now,
             Result = value,
         };
@@ -155,7 +157,15 @@ public sealed partial class LoomJobs
             ? throw JobErrors.SignalRefused(Name, job.Id, name, wrong)
             :
             [
-                .. MoveOf(job, job.Record.Woken(now) with { HasJournal = true })!,
+                .. MoveOf(
+                    job,
+                    job.Record.Woken(now) with
+                    {
+                        HasJournal = true,
+                        Round = job.Record.Round + (replaces ? 1 : 0),
+                        UnreadSignal = replaces ? null : job.Record.UnreadSignal,
+                    }
+                )!,
                 Keys.StepsOf(job.Record).Put(key, signal.ToBytes()),
             ];
     }

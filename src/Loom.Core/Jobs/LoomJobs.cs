@@ -151,14 +151,18 @@ public sealed partial class LoomJobs
     {
         JobKeys.CheckId(id, nameof(id));
         StepEntries entries = new();
-        if (await Reads.JobAsync(id, [], cancellationToken).ConfigureAwait(false) is ({ } job, _, _))
+        (StoredJob? job, _, _) = await Reads.JobAsync(id, [], cancellationToken).ConfigureAwait(false);
+        if (job is not null)
         {
             await Reads.StepsAsync(job.Record, entries, cancellationToken).ConfigureAwait(false);
         }
 
         return
         [
-            .. entries.All.OrderBy(step => step.StartedAt).ThenBy(step => step.Order).Select(step => step.ToInfo()),
+            .. entries
+                .All.OrderBy(step => step.StartedAt)
+                .ThenBy(step => step.Order)
+                .Select(step => step.ToInfo(job!.Record)),
         ];
     }
 

@@ -39,13 +39,8 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
         new(Waits, (job, _) => job.Suspended(what, due)) { Seen = seen };
 
     /// <summary>Another version of the application may be able to read the job (J14).</summary>
-    public static RunEnd Unreadable(string error) =>
-        new("unreadable", (job, _) =>
-            job.GivenBack() with
-            {
-                Error = job.EndsAs is null ? JobRecord.Cut(error) : job.Error,
-            }
-        );
+    public static RunEnd Unreadable(string error, string? signal) =>
+        new("unreadable", (job, _) => job.GivenBack() with { Unread = JobRecord.Cut(error), UnreadSignal = signal });
 
     /// <summary>The job is dead, and nothing is undone. So it can go on when its cause is mended.</summary>
     public static RunEnd PutAside(string error, bool hasUndo) =>

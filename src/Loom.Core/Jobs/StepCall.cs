@@ -4,7 +4,7 @@ namespace Loom.Store.Jobs;
 /// One step, wait or child that a handler has asked for. Its task ends only by <see cref="StepCalls.TryDeliver"/>. If the
 /// run is over before, the task never ends. So no <c>catch</c> and no <c>finally</c> of the handler runs (J12).
 /// </summary>
-internal sealed class StepCall(JobStepKind kind, string name) : TaskCompletionSource<object?>
+internal sealed class StepCall(JobStepKind kind, string name)
 {
     public JobStepKind Kind => kind;
 
@@ -15,7 +15,7 @@ internal sealed class StepCall(JobStepKind kind, string name) : TaskCompletionSo
     /// <summary>So a step runs in the trace and the log scopes of its caller.</summary>
     public ExecutionContext? Context { get; } = ExecutionContext.Capture();
 
-    public StepOptions Options { get; init; } = new();
+    public StepOptions Options { get; set; } = new();
 
     /// <summary>The length of a sleep, or the time limit of a signal.</summary>
     public TimeSpan Delay { get; init; }
@@ -25,10 +25,16 @@ internal sealed class StepCall(JobStepKind kind, string name) : TaskCompletionSo
 
     public Func<object?, CancellationToken, Task>? Undo { get; init; }
 
-    /// <summary>Gives the value of a stored result. Empty bytes give the default.</summary>
-    public Func<ReadOnlyMemory<byte>, object?> Read { get; init; } = static _ => null;
+    /// <summary>Gives the value of a stored result.</summary>
+    public Func<ReadOnlyMemory<byte>, object?> Read { get; set; } = null!;
+
+    /// <summary>Ends its task, with a value or a failure. A null value gives the default.</summary>
+    public Action<object?, Exception?> End { get; set; } = null!;
 
     public (string Queue, NewJob Job) Child { get; init; }
+
+    /// <inheritdoc cref="StepRecord.After"/>
+    public StepOrder After { get; set; }
 
     /// <summary>The place of an end that is being written for it.</summary>
     public StepOrder? Writing { get; set; }
@@ -39,6 +45,7 @@ internal sealed class StepCall(JobStepKind kind, string name) : TaskCompletionSo
             Kind = kind,
             Name = name,
             StartedAt = now,
+            After = After,
             MayFail = Options.MayFail,
         };
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
 namespace Loom.Store.Jobs;
@@ -6,12 +7,16 @@ namespace Loom.Store.Jobs;
 /// The calls of one run of a handler. Their ends reach the handler one at a time, in the order of the journal. So each
 /// run sees them in the same order, and a race has the same winner (J12). Only the loop of the run delivers.
 /// </summary>
-internal sealed class StepCalls
+internal sealed class StepCalls(StepEntries entries)
 {
+    /// <summary>How long a run waits for a call that an earlier run has made. A new version may have dropped it.</summary>
+    public static readonly TimeSpan LateCallTimeout = TimeSpan.FromSeconds(5);
+
     private readonly Lock gate = new();
     private readonly Dictionary<string, StepCall> byName = [];
     private readonly Queue<StepCall> fresh = [];
     private readonly SortedSet<StepOrder> writing = [];
+    private readonly List<StepFailedException> unthrown = [];
 
     // Children that end in one entry have one order. Their names decide.
     private readonly PriorityQueue<StepCall, StepRecord> ended = new(
@@ -20,6 +25,9 @@ internal sealed class StepCalls
         )
     );
 
+    // The calls of earlier runs, by the end that came before each.
+    private ILookup<StepOrder, StepRecord>? earlier;
+    private StepOrder delivered;
     private int sequence;
     private int open;
     private int active;
@@ -30,8 +38,14 @@ internal sealed class StepCalls
     /// <summary>The handler has a task that has not ended, so it may be waiting for that.</summary>
     public bool HasOpen => Volatile.Read(ref open) > 0;
 
+    /// <summary>It rises when the handler goes on: with each call, and with its completion.</summary>
+    public int Count => byName.Count + (Ending is { IsCompletion: true } ? 1 : 0);
+
     /// <summary>A step runs, or a write is under way.</summary>
     public bool IsActive => Volatile.Read(ref active) > 0;
+
+    /// <summary>The next end waits, because an earlier run made a call before it that this run has not made yet.</summary>
+    public bool AwaitsCall { get; private set; }
 
     /// <summary>A call that ends the job. It waits until no step runs, and for a completion until all have ended.</summary>
     public (TaskCompletionSource Turn, bool IsCompletion)? Ending { get; private set; }
@@ -40,7 +54,7 @@ internal sealed class StepCalls
     public bool? Add(StepCall call) =>
         Change(() =>
         {
-            open++;
+            (open, call.After) = (open + 1, delivered);
             bool isNew = byName.TryAdd(call.Name, call);
             if (isNew)
             {
@@ -94,7 +108,7 @@ internal sealed class StepCalls
     }
 
     /// <summary>The place for an end that the caller writes now. No later end is delivered until the call is examined again.</summary>
-    public StepOrder Reserve(StepCall call, StepEntries entries)
+    public StepOrder Reserve(StepCall call)
     {
         lock (gate)
         {
@@ -122,31 +136,78 @@ internal sealed class StepCalls
 
     /// <summary>Ends the task of one call. The handler goes on in this call, until it awaits something else.</summary>
     /// <exception cref="LoomException">This version cannot read the result whole.</exception>
-    public bool TryDeliver()
+    public bool TryDeliver([NotNullWhen(true)] out StepRecord? entry)
     {
-        (StepCall? call, StepRecord? entry) = (null, null);
+        StepCall? call;
+        earlier ??= entries.All.ToLookup(one => one.After);
         lock (gate)
         {
             if (!ended.TryPeek(out call, out entry) || (writing.Count > 0 && writing.Min.CompareTo(entry.Order) < 0))
             {
+                return AwaitsCall = false;
+            }
+
+            // The handler may be awaiting something that is no step. It must not find the loser of its race ended too.
+            AwaitsCall =
+                call.After != delivered && entry.Order != delivered && earlier[delivered].Any(one => Find(one) is null);
+            if (AwaitsCall)
+            {
                 return false;
             }
+
+            delivered = entry.Order;
         }
 
         Deliver(ended.Dequeue(), entry);
         return true;
     }
 
-    /// <param name="call">Its task ends.</param>
-    /// <param name="entry">Null: it is left out, and gives the default.</param>
-    public void Deliver(StepCall call, StepRecord? entry)
+    /// <summary>From now on, no end waits for a call. False: none did.</summary>
+    public bool StopAwaitingCalls()
     {
-        object? value = call.Read(entry?.Result ?? default);
-        _ = Change(() => --open > 0);
-        _ = entry is { State: JobState.Dead }
-            ? call.TrySetException(new StepFailedException(call.Name, $"The {entry.Subject} has failed: {entry.Error}"))
-            : call.TrySetResult(value);
+        (bool did, AwaitsCall) = (AwaitsCall, false);
+        earlier = did ? Array.Empty<StepRecord>().ToLookup(one => one.After) : earlier;
+        return did;
     }
+
+    /// <summary>For an undo: the call gives its default. What follows it stands where it stood.</summary>
+    public void LeaveOut(StepCall call)
+    {
+        lock (gate)
+        {
+            delivered = call.After;
+        }
+
+        Deliver(call, null);
+    }
+
+    private void Deliver(StepCall call, StepRecord? entry)
+    {
+        object? value;
+        try
+        {
+            value = entry is { State: JobState.Done } ? call.Read(entry.Result) : null;
+        }
+        catch (UnreadableJobException unreadable) when (call.Kind == JobStepKind.Signal)
+        {
+            unreadable.Signal = entries.All.Exists(one => one.After.CompareTo(entry!.Order) >= 0) ? null : call.Name;
+            throw;
+        }
+
+        _ = Change(() => --open > 0);
+        StepFailedException? failure = entry is { State: JobState.Dead }
+            ? new(call.Name, $"The {entry.Subject} has failed: {entry.Error}")
+            : null;
+        if (failure is not null)
+        {
+            unthrown.Add(failure);
+        }
+
+        call.End(value, failure);
+    }
+
+    /// <summary>Whether the handler has awaited a failure since the last call. Only that gives it a stack trace.</summary>
+    public bool HasThrown() => unthrown.RemoveAll(failure => failure.StackTrace is not null) > 0;
 
     /// <summary>Lets the call go on that ends the job. Its write counts as work.</summary>
     public void GrantEnding()

@@ -54,7 +54,7 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
             {
                 await byMachine.UntilAsync(seen, until, default).ConfigureAwait(false);
             }
-            else if (run.TryClose(seen, (isCutShort = IsHalted) ? null : Suspension()))
+            else if (!calls.StopAwaitingCalls() && run.TryClose(seen, (isCutShort = IsHalted) ? null : Suspension()))
             {
                 break;
             }
@@ -68,7 +68,18 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
         {
             run.Halt(null, new OperationCanceledException(held.Token));
         }
+
+        if (
+            handler.IsCompletedSuccessfully
+            && run is { End: null, Failure: null, Held.Outcome: null or RunEnd.Done }
+            && Entries.All.Find(IsPassedOver) is { } entry
+        )
+        {
+            held.Worker.Log.StepPassedOver(held.Id, held.Keys.Queue, entry.Subject);
+        }
     }
+
+    private bool IsPassedOver(StepRecord entry) => entry.Kind != JobStepKind.Signal && calls.Find(entry) is null;
 
     /// <summary>False: nothing can happen now.</summary>
     private async ValueTask<bool> TryAdvanceAsync()
@@ -93,7 +104,7 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
                 Examine(call, now);
             }
 
-            return !IsHalted && (calls.TryDeliver() || TryGrantEnding());
+            return !IsHalted && (TryDeliver() || TryGrantEnding());
         }
         catch (Exception exception)
             when (exception is LoomException or OperationCanceledException or ObjectDisposedException)
@@ -101,6 +112,29 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
             run.HaltFor(exception);
             return false;
         }
+    }
+
+    /// <summary>A wait that has timed out also wins <c>Task.WhenAny</c>. The handler must not take it for the signal.</summary>
+    private bool TryDeliver()
+    {
+        (int, bool) before = (calls.Count, handler.IsCompletedSuccessfully);
+        if (!calls.TryDeliver(out StepRecord? entry))
+        {
+            return false;
+        }
+
+        if (
+            entry is { Kind: JobStepKind.Signal, State: JobState.Dead }
+            && !calls.HasThrown()
+            && before != (calls.Count, handler.IsCompletedSuccessfully)
+        )
+        {
+            run.HaltForMistake(
+                $"The wait for the {entry.Subject} has timed out, and the handler has gone on without awaiting it. Await the winner of Task.WhenAny."
+            );
+        }
+
+        return true;
     }
 
     private void Examine(StepCall call, DateTimeOffset now)
@@ -152,9 +186,18 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
             return null;
         }
 
-        string first = waiting is [var call, ..] ? Entries.Find(call.Key)!.Subject : "its children";
+        const int Named = 3;
+        string first = string.Join(
+            ", ",
+            waiting
+                .OrderBy(call => call.Name, StringComparer.Ordinal)
+                .Take(Named)
+                .Select(call => Entries.Find(call.Key)!.Subject)
+        );
         return RunEnd.Waiting(
-            waiting.Count > 1 ? $"{first} and {waiting.Count - 1} more" : first,
+            waiting.Count > Named ? $"{first} and {waiting.Count - Named} more"
+                : first is "" ? "its children"
+                : first,
             nextDue,
             Entries.Revision
         );
@@ -166,7 +209,9 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
         TimeSpan? linger =
             handler.IsCompleted ? null
             : held.Outcome == RunEnd.Done ? held.Worker.Options.DrainTimeout
-            : IsHalted || run.Stop.IsCancellationRequested ? null
+            : IsHalted ? null
+            : calls.AwaitsCall ? StepCalls.LateCallTimeout
+            : run.Stop.IsCancellationRequested ? null
             : held.Record.Linger;
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         return (quietSince ??= now) + linger is { } until && until > now ? until : null;

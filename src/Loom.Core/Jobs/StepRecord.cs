@@ -19,6 +19,9 @@ internal sealed record StepRecord
     /// <summary>Its place among the ends that the handler gets (J12).</summary>
     public StepOrder Order { get; set; }
 
+    /// <summary>The last end that the handler had got when it made this call. Default: none.</summary>
+    public StepOrder After { get; set; }
+
     /// <summary>The round of the job in which it was written.</summary>
     public int Round { get; set; }
 
@@ -130,8 +133,18 @@ internal sealed record StepRecord
             };
     }
 
-    public JobStep ToInfo() =>
-        new(Name, Kind, State)
+    /// <summary>A step that has begun, and waits for no time, runs while its job does. A wait ends with its job.</summary>
+    public JobStep ToInfo(JobRecord job) =>
+        new(
+            Name,
+            Kind,
+            State == JobState.Dead && IsCancelled ? JobState.Cancelled
+                : State != JobState.Waiting ? State
+                : job.State is JobState.Done or JobState.Cancelled ? JobState.Cancelled
+                : job is { State: JobState.Running, EndsAs: null } && this is { Kind: JobStepKind.Step, DueAt: null }
+                    ? JobState.Running
+                : State
+        )
         {
             Attempts = Attempts,
             StartedAt = StartedAt,
@@ -167,6 +180,7 @@ internal sealed record StepRecord
         step.Begun = fields.Of(step.Begun);
         step.CalledAt = fields.Of(step.CalledAt);
         step.IsCancelled = fields.Of(step.IsCancelled);
+        step.After = new(fields.Of(step.After.Revision), fields.Of(step.After.Sequence));
     }
 }
 

@@ -7,6 +7,9 @@ namespace Loom.Store.Jobs;
 /// <summary>Runs steps and undos, and writes the entries of waits and children.</summary>
 internal sealed class StepWork(HandlerRun run)
 {
+    /// <summary>An attempt that runs longer gets an entry, for the timeline and for an undo after a takeover. A shorter one stays one write.</summary>
+    private static readonly TimeSpan ShownAfter = TimeSpan.FromMilliseconds(250);
+
     private static readonly AsyncLocal<Attempt?> Current = new();
 
     private readonly HeldJob held = run.Held;
@@ -29,13 +32,16 @@ internal sealed class StepWork(HandlerRun run)
         }
     }
 
-    public static string IdempotencyKeyOf(HandlerRun run)
-    {
-        JobRecord job = run.Held.Record;
-        string step = AttemptOf(run) is { } attempt ? $"{attempt.IsUndo} {attempt.Name}" : "";
-        byte[] all = KeyText.Bytes($"{job.Nonce} {job.Restarts} {run.Held.Id}\t{step}");
-        return Convert.ToHexStringLower(SHA256.HashData(all), 0, 16);
-    }
+    public static string IdempotencyKeyOf(HandlerRun run) =>
+        Convert.ToHexStringLower(
+            HashOf(run.Held, AttemptOf(run) is { } attempt ? $"{attempt.IsUndo} {attempt.Name}" : ""),
+            0,
+            16
+        );
+
+    /// <summary>The same in each run of the job, also after a restore.</summary>
+    public static byte[] HashOf(HeldJob job, string part) =>
+        SHA256.HashData(KeyText.Bytes($"{job.Record.Nonce} {job.Record.Restarts} {job.Id}\t{part}"));
 
     /// <summary>Begins what a call needs now. False: it waits.</summary>
     /// <param name="call">It has not ended.</param>
@@ -83,22 +89,24 @@ internal sealed class StepWork(HandlerRun run)
     /// <summary>One attempt of an undo.</summary>
     /// <param name="entry">The step.</param>
     /// <param name="call">Null: the handler has not come to this step.</param>
-    public Task UndoAsync(StepRecord entry, StepCall? call)
+    /// <param name="unknown">The failure if the handler has no such undo.</param>
+    public Task UndoAsync(StepRecord entry, StepCall? call, Exception unknown)
     {
-        entry = entry with
+        StepRecord begun = entry with
         {
-            UndoAttempts = (entry.Round < held.Record.Round ? 0 : entry.UndoAttempts) + 1,
+            Undo = JobUndoState.Running,
+            UndoAttempts = entry.Round < held.Record.Round ? 0 : entry.UndoAttempts,
+            UndoneAt = null,
             DueAt = null,
         };
+        entry = begun with { UndoAttempts = begun.UndoAttempts + 1 };
         object? result = call?.Read(entry.Result);
         return AttemptAsync(
-            new Attempt(run, entry.Name, IsUndo: true),
+            new Attempt(run, entry.Name, IsUndo: true) { Begun = begun },
             call,
             async token =>
             {
-                await (
-                    (call ?? throw Unreached(entry)).Undo?.Invoke(result, token) ?? Task.CompletedTask
-                ).ConfigureAwait(false);
+                await (call?.Undo ?? throw unknown)(result, token).ConfigureAwait(false);
                 return () => entry with { Undo = JobUndoState.Done, UndoneAt = Now };
             },
             entry.UndoAttempts,
@@ -113,10 +121,16 @@ internal sealed class StepWork(HandlerRun run)
         );
     }
 
-    private static InvalidOperationException Unreached(StepRecord entry) =>
-        new(
-            $"The handler has not come to the {entry.Subject}, so its undo is unknown. Deploy a version that has this step."
-        );
+    /// <summary>
+    /// Runs a step again whose end was never recorded. It may have done its work, and only its result lets its undo run.
+    /// It gets the time that a running step gets after a cancel.
+    /// </summary>
+    public Task SettleAsync(StepCall call, StepRecord entry)
+    {
+        TimeSpan drain = held.Worker.Options.DrainTimeout + ShownAfter;
+        call.Options = call.Options with { Timeout = call.Options.Timeout < drain ? call.Options.Timeout : drain };
+        return GuardAsync(call, () => StepAsync(call, entry));
+    }
 
     private async Task GuardAsync(StepCall call, Func<Task> work)
     {
@@ -124,15 +138,9 @@ internal sealed class StepWork(HandlerRun run)
         {
             await work().ConfigureAwait(false);
         }
-        catch (LoomException refusal) when (SharedEntries.IsTooLarge(refusal))
+        catch (Exception refusal) when (JobValues.WhyNotStored(refusal) is { } why)
         {
-            run.HaltForMistake(
-                $"What '{call.Name}' shall store does not fit into a request. Keep large data elsewhere, and give its name. {refusal.Message}"
-            );
-        }
-        catch (NotSupportedException refusal)
-        {
-            run.HaltForMistake($"The result of the step '{call.Name}' cannot be stored. {refusal.Message}");
+            run.HaltForMistake($"The {(call.Kind == JobStepKind.Child ? "payload" : "result")} of '{call.Name}' {why}");
         }
 #pragma warning disable CA1031 // It fails the job's attempt.
         catch (Exception exception)
@@ -150,7 +158,7 @@ internal sealed class StepWork(HandlerRun run)
         entry with
         {
             State = error is null ? JobState.Done : JobState.Dead,
-            Order = run.Calls.Reserve(call, journal.Entries),
+            Order = run.Calls.Reserve(call),
             EndedAt = Now,
             DueAt = null,
             Error = error ?? entry.Error,
@@ -175,14 +183,20 @@ internal sealed class StepWork(HandlerRun run)
 
     private async Task StepAsync(StepCall call, StepRecord before)
     {
-        StepRecord entry = before with { Attempts = before.Attempts + 1, MayFail = call.Options.MayFail };
+        JobUndoState undo = call.Undo is null ? JobUndoState.None : JobUndoState.Possible;
+        StepRecord begun = before with { DueAt = null, Undo = undo };
+        StepRecord entry = before with
+        {
+            Attempts = before.Attempts + 1,
+            MayFail = call.Options.MayFail,
+            Undo = JobUndoState.None,
+        };
         bool isRecorded = await AttemptAsync(
-                new Attempt(run, call.Name, IsUndo: false),
+                new Attempt(run, call.Name, IsUndo: false) { Begun = begun },
                 call,
                 async token =>
                 {
                     Func<byte[]> result = await call.Run!(token).ConfigureAwait(false);
-                    JobUndoState undo = call.Undo is null ? JobUndoState.None : JobUndoState.Possible;
                     return () => Ended(call, entry with { Result = result(), Undo = undo }, error: null);
                 },
                 entry.Attempts,
@@ -192,8 +206,10 @@ internal sealed class StepWork(HandlerRun run)
             .ConfigureAwait(false);
         if (!isRecorded && !held.IsLost)
         {
-            // An undo must know that the job had come to this step, and no further.
-            await journal.WriteAsync(before).ConfigureAwait(false);
+            // An undo must know that the job had come to this step. Only a worker's stop leaves the step in doubt.
+            await journal
+                .WriteAsync(run.Stop.IsCancellationRequested ? begun : before with { Undo = JobUndoState.None })
+                .ConfigureAwait(false);
         }
     }
 
@@ -210,7 +226,8 @@ internal sealed class StepWork(HandlerRun run)
         bool hasReturned = false;
         try
         {
-            Func<StepRecord> record = await CallUserAsync(attempt, call, function).ConfigureAwait(false);
+            Func<StepRecord> record = await ShowIfSlowAsync(attempt, CallUserAsync(attempt, call, function))
+                .ConfigureAwait(false);
             hasReturned = true;
             done = record();
             if (!await journal.WriteAsync(done, commit: attempt.Commit).ConfigureAwait(false))
@@ -220,9 +237,17 @@ internal sealed class StepWork(HandlerRun run)
                 );
             }
         }
-        catch (LoomException refusal) when (hasReturned && !attempt.IsUndo && SharedEntries.IsTooLarge(refusal))
+        catch (Exception refusal)
+            when (hasReturned
+                && !attempt.IsUndo
+                && (done is null || refusal is LoomException)
+                && JobValues.WhyNotStored(refusal) is { } why
+            )
         {
-            // A mistake, which no further attempt mends.
+            // A mistake, which no further attempt mends. The step has done its work, so an undo must not pass it.
+            await journal
+                .WriteAsync(attempt.Begun with { Error = JobRecord.Cut($"Its result {why}") })
+                .ConfigureAwait(false);
             throw;
         }
         catch (Exception exception) when (!hasReturned || (done is not null && attempt.Commit is not null))
@@ -262,6 +287,23 @@ internal sealed class StepWork(HandlerRun run)
         return true;
     }
 
+    private async Task<T> ShowIfSlowAsync<T>(Attempt attempt, Task<T> running)
+    {
+        await ((Task)running.WaitAsync(ShownAfter, held.Store.Time)).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing
+        );
+
+        // Only once: a write counts as progress, and this step may be what kills its workers (J4).
+        StepRecord? shown = running.IsCompleted ? attempt.Begun : journal.Entries.Find(attempt.Begun.Key);
+        if (shown is not { DueAt: null } || (shown.State, shown.Undo) != (attempt.Begun.State, attempt.Begun.Undo))
+        {
+            // The write of the attempt's end meets the same fault, and acts on it.
+            await ((Task)journal.WriteAsync(attempt.Begun)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return await running.ConfigureAwait(false);
+    }
+
     /// <summary>A method of its own, so that the attempt is current only in the user's code.</summary>
     private async Task<T> CallUserAsync<T>(Attempt attempt, StepCall? call, Func<CancellationToken, Task<T>> function)
     {
@@ -292,6 +334,9 @@ internal sealed class StepWork(HandlerRun run)
     internal sealed record Attempt(HandlerRun Run, string Name, bool IsUndo)
     {
         private readonly Lock gate = new();
+
+        /// <summary>Its entry while it runs.</summary>
+        public required StepRecord Begun { get; init; }
 
         public Func<TransactionBuilder, Task>? Commit { get; private set; }
 

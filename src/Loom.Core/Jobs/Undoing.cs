@@ -8,12 +8,16 @@ namespace Loom.Store.Jobs;
 /// </summary>
 internal sealed class Undoing(HandlerRun run, Func<Task> handler)
 {
+    /// <summary>A loop that polls would never end with defaults.</summary>
+    private const int MostLeftOut = 20_000;
+
     private readonly HeldJob held = run.Held;
     private readonly Journal journal = run.Journal;
     private readonly StepCalls calls = run.Calls;
 
-    // Calls that the journal lacks: steps that a new version has added, or that the job has not come to.
-    private readonly Queue<StepCall> unknown = [];
+    // Calls without an end: those that a new version has added, or that the job has not passed.
+    private readonly List<StepCall> unended = [];
+    private int leftOut;
     private Task? running;
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
@@ -33,6 +37,7 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         {
             await journal.ReadAsync().ConfigureAwait(false);
             await CancelChildrenAsync().ConfigureAwait(false);
+            await SettleStepsAsync().ConfigureAwait(false);
             run.Halt(await UndoAllAsync().ConfigureAwait(false));
         }
 #pragma warning disable CA1031 // The run throws it again.
@@ -43,6 +48,26 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         }
 
         run.Halt(null, new OperationCanceledException(held.Token));
+    }
+
+    private async Task SettleStepsAsync()
+    {
+        foreach (
+            StepRecord entry in journal.Entries.All.FindAll(one =>
+                one is { Kind: JobStepKind.Step, State: JobState.Waiting, AwaitsUndo: true }
+            )
+        )
+        {
+            if (
+                !run.IsHalted
+                && !IsSkipped(entry)
+                && await ReachAsync(entry).ConfigureAwait(false) is { } call
+                && calls.Begin()
+            )
+            {
+                await new StepWork(run).SettleAsync(call, entry).ConfigureAwait(false);
+            }
+        }
     }
 
     /// <summary>Null: the run was cut short.</summary>
@@ -77,10 +102,23 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
             {
                 return RunEnd.Waiting($"the undo of the {entry.Subject}", entry.DueAt, journal.Entries.Revision);
             }
+            else if (IsSkipped(entry))
+            {
+                await journal
+                    .WriteAsync(
+                        entry with
+                        {
+                            Undo = JobUndoState.Done,
+                            UndoneAt = Now,
+                            Error = "A caller has skipped the undo.",
+                        }
+                    )
+                    .ConfigureAwait(false);
+            }
             else
             {
-                StepCall? call = await ReachAsync(entry, all[0]).ConfigureAwait(false);
-                await new StepWork(run).UndoAsync(entry, call).ConfigureAwait(false);
+                StepCall? call = entry.State == JobState.Done ? await ReachAsync(entry).ConfigureAwait(false) : null;
+                await new StepWork(run).UndoAsync(entry, call, Unknown(entry, call)).ConfigureAwait(false);
             }
         }
 
@@ -88,7 +126,7 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         bool isUndone = journal.Entries.All.Exists(entry => entry is { State: JobState.Done, Undo: JobUndoState.Done });
         return failed is not null
             ? RunEnd.PutAside(
-                $"The undo of the {failed.Subject} has failed. A retry repeats only the undo. {failed.Error}",
+                $"The undo of the {failed.Subject} has failed. A retry repeats only the undo. If you undo it by hand, skip it. {failed.Error}",
                 true
             )
             : new("undone", (job, now) =>
@@ -125,6 +163,9 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
 
     private bool HasFailed(StepRecord entry) => entry.Undo == JobUndoState.Failed && entry.Round == held.Record.Round;
 
+    private bool IsSkipped(StepRecord entry) =>
+        entry.Undo == JobUndoState.Failed && entry.Round < held.Record.SkipsUndoBefore;
+
     private Task UndoChildAsync(StepRecord entry) =>
         journal.EnqueueAsync(
             entry with
@@ -135,6 +176,7 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
             {
                 EndsAs = JobState.Cancelled,
                 OrderKey = null,
+                SkipsUndoBefore = IsSkipped(entry) ? entry.ChildRound + 1 : 0,
             },
             []
         );
@@ -180,16 +222,14 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
     }
 
     /// <summary>Runs the handler until it asks for a step. Null: it does not. No step begins meanwhile.</summary>
-    /// <param name="wanted">The step.</param>
-    /// <param name="last">The last entry of the journal. What the handler asks for behind it, the job had not come to.</param>
-    private async Task<StepCall?> ReachAsync(StepRecord wanted, StepRecord last)
+    private async Task<StepCall?> ReachAsync(StepRecord wanted)
     {
         if (running is null)
         {
             run.Follow(running = HandlerRun.StartAsync(handler));
         }
 
-        while (true)
+        for (bool wasQuiet = false; ; )
         {
             AsyncStateTracker.Token seen = calls.Changed.CurrentState;
             while (calls.TakeFresh() is { } fresh)
@@ -202,7 +242,7 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
                 return call;
             }
 
-            if (calls.TryDeliver())
+            if (calls.TryDeliver(out _) || TryLeaveOut(wanted, wasQuiet))
             {
                 continue;
             }
@@ -214,35 +254,69 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
                     : null;
             }
 
-            // A step that a new version has added stands before the wanted one. It is left out.
-            if (calls.Find(last) is null && unknown.TryDequeue(out StepCall? added))
-            {
-                calls.Deliver(added, null);
-                continue;
-            }
-
             // A branch may await something that is no step.
             Task changed = calls.Changed.WaitNextAsync(seen, held.Token).AsTask();
             await changed
-                .WaitAsync(calls.HasOpen ? TimeSpan.FromSeconds(5) : Timeout.InfiniteTimeSpan)
+                .WaitAsync(calls.HasOpen ? StepCalls.LateCallTimeout : Timeout.InfiniteTimeSpan)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             held.Token.ThrowIfCancellationRequested();
-            if (!changed.IsCompleted)
+            wasQuiet |= !changed.IsCompleted;
+            if (!changed.IsCompleted && !calls.StopAwaitingCalls() && !TryLeaveOut(wanted, wasQuiet))
             {
                 return null;
             }
         }
     }
 
+    /// <summary>
+    /// A call that a new version has added may stand before the wanted step. One that came after that step's end does not.
+    /// A call with an entry may also be one beside it, so the other branches get their time first.
+    /// </summary>
+    private bool TryLeaveOut(StepRecord wanted, bool wasQuiet)
+    {
+        int place = unended.FindIndex(call =>
+            call.After.CompareTo(wanted.Order) < 0
+            && (
+                journal.Entries.Find(call.Key) is not { } entry || (wasQuiet && entry.After.CompareTo(wanted.Order) < 0)
+            )
+        );
+        if (place < 0 || leftOut++ >= MostLeftOut)
+        {
+            return false;
+        }
+
+        StepCall added = unended[place];
+        unended.RemoveAt(place);
+        calls.LeaveOut(added);
+        return true;
+    }
+
     private void Examine(StepCall call)
     {
-        if (journal.Entries.Find(call.Key) is not { } entry)
-        {
-            unknown.Enqueue(call);
-        }
-        else if (entry.HasEnded)
+        if (journal.Entries.Find(call.Key) is { HasEnded: true } entry)
         {
             calls.NoteEnded(call, entry);
         }
+        else
+        {
+            unended.Add(call);
+        }
+    }
+
+    private InvalidOperationException Unknown(StepRecord entry, StepCall? call)
+    {
+        Exception? thrown = running?.Exception?.InnerException;
+        string defaults = leftOut > 0 ? "Calls that the job has not finished gave their defaults. " : "";
+        return new(
+            call is not null
+                ? $"The {entry.Subject} has no undo in this version. Deploy a version that has it."
+                : $"The handler has not come to the {entry.Subject}, so its undo is unknown. "
+                    + (
+                        thrown is null
+                            ? "Deploy a version that has this step."
+                            : $"{defaults}Mend what the handler has thrown: {thrown.Message}"
+                    ),
+            thrown
+        );
     }
 }

@@ -20,8 +20,11 @@ internal sealed record WorkerParts(
     public SharedEntries Shared { get; } = new(JobReads.RunnerOf(Store, null));
 
     /// <summary>The job as it stands now. If it is dead or cancelled, it has the time at which it is forgotten.</summary>
+    /// <remarks>A job that still owes an undo is the only record of that, so it stays. The parent of a child has its own.</remarks>
     public JobRecord Kept(JobRecord job, DateTimeOffset now) =>
-        (job = job.Settled(now)) is { State: JobState.Dead or JobState.Cancelled, ExpiresAt: null }
+        (job = job.Settled(now))
+            is { State: JobState.Dead or JobState.Cancelled, ExpiresAt: null }
+                and not { AwaitsUndo: true, ParentData: null }
             ? job with
             {
                 ExpiresAt = (job.EndedAt ?? now) + Options.KeepDead,

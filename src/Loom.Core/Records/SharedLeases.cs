@@ -123,9 +123,10 @@ internal sealed class SharedLeases
 
     /// <summary>In ns. A client would need a round trip for it, so it goes by its own clock alone.</summary>
     private static async ValueTask<long> ClusterTimeAsync(ILoomStore store, CancellationToken ct) =>
-        store is ILoomLocalStore
+        store is IStoreView view ? view.ClusterTime
+        : store is ILoomLocalStore
             ? (await store.GetInfoAsync(ct).ConfigureAwait(false)).ClusterTime.Ticks * TimeSpan.NanosecondsPerTick
-            : 0;
+        : 0;
 
     private void Forget(Shared lease)
     {

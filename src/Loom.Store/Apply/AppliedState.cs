@@ -148,12 +148,12 @@ internal sealed class AppliedState
         WriteBatch batch = staged.Batch;
         foreach (ref readonly Change change in batch.Span)
         {
-            Install(change);
+            bool hadLease = Install(change);
             if (batch.SetsImport)
             {
                 Leases.WriteImported(change.Key, change.Lease);
             }
-            else
+            else if (hadLease || change.Lease != 0)
             {
                 Leases.Write(change.Key, change.Lease);
             }
@@ -187,7 +187,8 @@ internal sealed class AppliedState
         }
     }
 
-    private void Install(in Change change)
+    /// <summary>Returns whether the version before had a lease.</summary>
+    private bool Install(in Change change)
     {
         int size = RecordCodec.Size(change);
         if (size > scratch.Length)
@@ -199,10 +200,10 @@ internal sealed class AppliedState
         RecordCodec.Write(change, record);
         Generation.Records.Append(change.At, record);
         hash.Add(change.At, record);
-        Install(change, RecordMark.Of(change.At, record));
+        return Install(change, RecordMark.Of(change.At, record));
     }
 
-    private void Install(in Change change, in RecordMark mark)
+    private bool Install(in Change change, in RecordMark mark)
     {
         IKeyIndex keys = Generation.Index;
         bool replaces = keys.TryGetNewest(change.Key.Span, out KeyHead old);
@@ -224,5 +225,7 @@ internal sealed class AppliedState
         {
             keys.Put(change.Key.Span, change.At, change.Create, change.Version, mark);
         }
+
+        return replaces && old.Mark.HasLease;
     }
 }

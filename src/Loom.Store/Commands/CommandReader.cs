@@ -156,7 +156,7 @@ internal static class CommandReader
     private static Transaction ReadTransaction(ref MessagePackReader reader, int nesting, ref int room)
     {
         Expect(ref reader, 3, "transaction");
-        Compare[] compares = new Compare[ReadElements(ref reader, nesting, ref room)];
+        Compare[] compares = ReadElements<Compare>(ref reader, nesting, ref room);
         for (int i = 0; i < compares.Length; i++)
         {
             Expect(ref reader, 6, "compare");
@@ -177,16 +177,16 @@ internal static class CommandReader
         return new Transaction(compares, success, failure);
     }
 
-    private static int ReadElements(ref MessagePackReader reader, int nesting, ref int room)
+    private static T[] ReadElements<T>(ref MessagePackReader reader, int nesting, ref int room)
     {
         int count = ReadCount(ref reader, Math.Min(room, nesting == 0 ? 0 : OperationLimits.MaxOperations));
         room -= count;
-        return count;
+        return count == 0 ? [] : new T[count];
     }
 
     private static Operation[] ReadOperations(ref MessagePackReader reader, int nesting, ref int room)
     {
-        Operation[] operations = new Operation[ReadElements(ref reader, nesting, ref room)];
+        Operation[] operations = ReadElements<Operation>(ref reader, nesting, ref room);
         for (int i = 0; i < operations.Length; i++)
         {
             Expect(ref reader, 2, "operation");

@@ -17,7 +17,6 @@ internal static class CompareRule
     public static bool Holds(Compare compare, IReadState state)
     {
         KeyRange rest = compare.Range;
-        List<KeyValue> pairs = [];
         for (bool isFirst = true; ; isFirst = false)
         {
             Page page = new(compare, state);
@@ -33,9 +32,7 @@ internal static class CompareRule
                     && Relates(compare.Result, 0L.CompareTo(IsNumeric(compare.Target) ? compare.Number : 0));
             }
 
-            pairs.Clear();
-            state.Read(CollectionsMarshal.AsSpan(page.Unread), pairs);
-            if (!pairs.TrueForAll(pair => Relates(compare.Result, Order(compare, pair))))
+            if (page.Unread is { } unread && !HoldsFor(compare, state, unread))
             {
                 return false;
             }
@@ -47,6 +44,13 @@ internal static class CompareRule
 
             rest = rest with { Start = next };
         }
+    }
+
+    private static bool HoldsFor(Compare compare, IReadState state, List<RecordKey> records)
+    {
+        List<KeyValue> pairs = [];
+        state.Read(CollectionsMarshal.AsSpan(records), pairs);
+        return pairs.TrueForAll(pair => Relates(compare.Result, Order(compare, pair)));
     }
 
     private static bool IsNumeric(CompareTarget target) =>

@@ -16,27 +16,21 @@ internal static class DeleteRule
 
     public static long Stage(DeleteOperation delete, StagedView state, bool wantsResult, out DeleteResult? result)
     {
-        List<KeyValue> previous = [];
-        if (wantsResult && delete.PreviousValues)
+        List<KeyValue>? previous = wantsResult && delete.PreviousValues ? [] : null;
+        if (previous is not null)
         {
             _ = RangeReads.InKeyOrder(new RangeQuery(delete.Range), state, previous);
         }
 
-        List<ReadOnlyMemory<byte>> keys = [];
-        state.CollectKeys(delete.Range, keys);
-        foreach (ReadOnlyMemory<byte> key in keys)
-        {
-            state.Batch.Delete(key);
-        }
-
+        int deleted = state.Delete(delete.Range);
         result = wantsResult
             ? new DeleteResult
             {
                 Revision = new Revision(state.Revision),
-                Deleted = keys.Count,
-                Previous = previous,
+                Deleted = deleted,
+                Previous = previous ?? (IReadOnlyList<KeyValue>)[],
             }
             : null;
-        return keys.Count;
+        return deleted;
     }
 }

@@ -1,6 +1,6 @@
-using Loom.Platform;
-using Loom.Store.Commands;
+using System.Runtime.InteropServices;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
@@ -39,46 +39,48 @@ internal sealed class DuplicateKeys
     public static bool Has(Transaction transaction) =>
         (MayMeet(transaction.Success) || MayMeet(transaction.Failure)) && new DuplicateKeys().Find(transaction);
 
-    /// <summary>
-    /// False for most lists, without an allocation: nothing is nested, and the keys that are written have different hashes.
-    /// </summary>
+    /// <summary>False for most lists: they delete no range, and all keys that they write have different hashes.</summary>
     private static bool MayMeet(IReadOnlyList<Operation> operations)
     {
-        int count = operations.Count;
-        if (count is < 2 or > CommandLimits.DefaultOperations)
+        if (operations is [] or [not NestedOperation])
         {
-            return count > 1 || (count == 1 && operations[0] is NestedOperation);
+            return false;
         }
 
-        Span<uint> hashes = stackalloc uint[count];
-        int written = 0;
-        for (int i = 0; i < count; i++)
+        List<ulong> hashes = new(operations.Count);
+        bool mayMeet = !TryHash(operations, hashes);
+        Span<ulong> all = CollectionsMarshal.AsSpan(hashes);
+        all.Sort();
+        for (int i = 1; i < all.Length; i++)
         {
-            ReadOnlyMemory<byte> key;
+            mayMeet |= all[i] == all[i - 1];
+        }
+
+        return mayMeet;
+    }
+
+    private static bool TryHash(IReadOnlyList<Operation> operations, List<ulong> hashes)
+    {
+        for (int i = 0; i < operations.Count; i++)
+        {
             switch (operations[i])
             {
-                case RangeOperation or ConflictOperation:
-                    continue;
                 case PutOperation put:
-                    key = put.Key;
+                    hashes.Add(KeyEquality.Hash(put.Key.Span));
                     break;
                 case DeleteOperation { Range.IsSingle: true } delete:
-                    key = delete.Range.Start;
+                    hashes.Add(KeyEquality.Hash(delete.Range.Start.Span));
+                    break;
+                case NestedOperation { Transaction: var inner }
+                    when TryHash(inner.Success, hashes) && TryHash(inner.Failure, hashes):
+                case RangeOperation or ConflictOperation:
                     break;
                 default:
-                    return true;
+                    return false;
             }
-
-            uint hash = Crc32C.Append(Crc32C.Start, key.Span);
-            if (hashes[..written].Contains(hash))
-            {
-                return true;
-            }
-
-            hashes[written++] = hash;
         }
 
-        return false;
+        return true;
     }
 
     private bool Find(Transaction transaction)

@@ -76,7 +76,7 @@ internal sealed class StagedView(IKeyIndex index, IRecordReads records, LeaseTab
 
     /// <summary>
     /// As <see cref="TryGetHead"/>, for a key that the entry is about to put. No entry puts a key twice
-    /// (<see cref="DuplicateKeys"/>), so only a delete can have staged it. Without one, the batch need not be sorted.
+    /// (<see cref="DuplicateKeys"/>), so only a delete can have staged it. Without one, the batch need not be searched.
     /// </summary>
     public bool TryGetHeadToPut(ReadOnlyMemory<byte> key, out KeyHead head) =>
         Batch.Deletes ? TryGetHead(key, out head) : index.TryGetNewest(key.Span, out head) && !head.IsDeleted;
@@ -197,11 +197,24 @@ internal sealed class StagedView(IKeyIndex index, IRecordReads records, LeaseTab
         }
     }
 
-    /// <summary>The live keys of a range, in order, without their records: what a delete needs.</summary>
-    public void CollectKeys(KeyRange range, List<ReadOnlyMemory<byte>> keys)
+    /// <summary>Stages a tombstone for each live key of a range, in order. Returns how many.</summary>
+    public int Delete(KeyRange range)
     {
-        KeyCollector collector = new(keys);
-        Visit(range, 0, ref collector);
+        int before = Batch.Changes.Count;
+        if (!range.IsSingle)
+        {
+            List<ReadOnlyMemory<byte>> keys = [];
+            KeyCollector collector = new(keys);
+            Visit(range, 0, ref collector);
+            keys.ForEach(Batch.Delete);
+        }
+        else if (TryGetHead(range.Start, out _))
+        {
+            KeysSeen++;
+            Batch.Delete(range.Start);
+        }
+
+        return Batch.Changes.Count - before;
     }
 
     private bool IsStaged(RecordKey at) => at.Main > Batch.BeginRevision;

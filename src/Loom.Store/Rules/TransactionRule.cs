@@ -36,7 +36,7 @@ internal static class TransactionRule
         at = 0;
         if (
             refusal != 0
-            || !TryRun(transaction, state, state, path, ref at, wantsResult, out List<OperationResult> results)
+            || !TryRun(transaction, state, state, path, ref at, wantsResult, out OperationResult[] results)
         )
         {
             return Decision.Refuse(refusal != 0 ? refusal : LoomErrorCode.KeyNotFound, state.Batch.BeginRevision);
@@ -64,7 +64,7 @@ internal static class TransactionRule
         LoomErrorCode refusal = CheckRanges(transaction, state, path);
         int at = 0;
         result =
-            refusal == 0 && TryRun(transaction, state, null, path, ref at, true, out List<OperationResult> results)
+            refusal == 0 && TryRun(transaction, state, null, path, ref at, true, out OperationResult[] results)
                 ? new TransactionResult
                 {
                     Revision = new Revision(state.Revision),
@@ -154,15 +154,15 @@ internal static class TransactionRule
         List<bool> path,
         ref int at,
         bool wantsResult,
-        out List<OperationResult> results
+        out OperationResult[] results
     )
     {
         IReadOnlyList<Operation> operations = Branch(transaction, path[at++]);
-        results = new(wantsResult ? operations.Count : 0);
-        foreach (Operation operation in operations)
+        results = wantsResult && operations.Count > 0 ? new OperationResult[operations.Count] : [];
+        for (int i = 0; i < operations.Count; i++)
         {
             OperationResult? result = null;
-            switch (operation)
+            switch (operations[i])
             {
                 case PutOperation put:
                     if (!PutRule.TryStage(put, writes!, wantsResult, out PutResult? response))
@@ -189,7 +189,7 @@ internal static class TransactionRule
                             path,
                             ref at,
                             wantsResult,
-                            out List<OperationResult> inner
+                            out OperationResult[] inner
                         )
                     )
                     {
@@ -209,9 +209,9 @@ internal static class TransactionRule
                     throw new ArgumentOutOfRangeException(nameof(transaction));
             }
 
-            if (result is not null)
+            if (wantsResult)
             {
-                results.Add(result);
+                results[i] = result!;
             }
         }
 

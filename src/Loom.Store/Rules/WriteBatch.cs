@@ -19,8 +19,13 @@ internal sealed class WriteBatch
     private readonly List<Change> changes = [];
     private readonly List<LeaseChange> leases = [];
 
-    // Newest change per key, in key order. Made at the first look-up only: most entries never look.
-    private SortedSet<StagedKey>? newest;
+    // Where the newest change of each key stands, as far as a look-up has needed it. Most entries never look.
+    private Dictionary<ReadOnlyMemory<byte>, int> newest = new(KeyEquality.Instance);
+    private int hashed;
+
+    // The keys in order, as far as a look-up of a range has needed it.
+    private readonly SortedSet<ReadOnlyMemory<byte>> ordered = new(ByteOrder.Instance);
+    private int sorted;
     private long? importedRevision;
 
     /// <summary>The store's revision before the entry.</summary>
@@ -71,7 +76,12 @@ internal sealed class WriteBatch
     {
         changes.Clear();
         leases.Clear();
-        newest = null;
+        ordered.Clear();
+
+        // Clearing costs what the table has once held.
+        newest = newest.Capacity > 8 * Math.Max(hashed, 512) ? new(KeyEquality.Instance) : newest;
+        newest.Clear();
+        (hashed, sorted) = (0, 0);
         Deletes = false;
         CompactTo = null;
         Alarms = null;
@@ -111,14 +121,15 @@ internal sealed class WriteBatch
     /// <summary>Newest staged change of a key.</summary>
     public bool TryFind(ReadOnlyMemory<byte> key, out Change change)
     {
-        if (changes.Count > 0 && Newest().TryGetValue(new StagedKey(key, 0), out StagedKey found))
+        for (; hashed < changes.Count; hashed++)
         {
-            change = changes[found.Position];
-            return true;
+            newest[Span[hashed].Key] = hashed;
         }
 
-        change = default;
-        return false;
+        int position = 0;
+        bool isFound = hashed > 0 && newest.TryGetValue(key, out position);
+        change = isFound ? changes[position] : default;
+        return isFound;
     }
 
     /// <summary>
@@ -133,20 +144,26 @@ internal sealed class WriteBatch
             return found;
         }
 
-        SortedSet<StagedKey> all = Newest();
-        StagedKey first = new(range.Start, 0);
-        StagedKey last = range.IsOpenEnded() ? all.Max : new(range.IsSingle ? range.Start : range.End, 0);
-        if (ByKey.Compare(first, last) > 0)
+        for (; sorted < changes.Count; sorted++)
+        {
+            ordered.Add(Span[sorted].Key);
+        }
+
+        ReadOnlyMemory<byte> last =
+            range.IsOpenEnded() ? ordered.Max
+            : range.IsSingle ? range.Start
+            : range.End;
+        if (ByteOrder.Instance.Compare(range.Start, last) > 0)
         {
             return found;
         }
 
-        foreach (StagedKey staged in all.GetViewBetween(first, last))
+        foreach (ReadOnlyMemory<byte> key in ordered.GetViewBetween(range.Start, last))
         {
             // The view holds its upper bound, the range does not.
-            if (range.Contains(staged.Key.Span))
+            if (range.Contains(key.Span) && TryFind(key, out Change change))
             {
-                found.Add(changes[staged.Position]);
+                found.Add(change);
             }
         }
 
@@ -160,40 +177,5 @@ internal sealed class WriteBatch
     {
         changes.Add(change);
         Deletes |= change.IsTombstone;
-        if (newest is not null)
-        {
-            Set(newest, changes.Count - 1);
-        }
     }
-
-    private SortedSet<StagedKey> Newest()
-    {
-        if (newest is null)
-        {
-            newest = new(ByKey);
-            for (int i = 0; i < changes.Count; i++)
-            {
-                Set(newest, i);
-            }
-        }
-
-        return newest;
-    }
-
-    private void Set(SortedSet<StagedKey> keys, int position)
-    {
-        StagedKey key = new(changes[position].Key, position);
-        if (!keys.Add(key))
-        {
-            keys.Remove(key);
-            keys.Add(key);
-        }
-    }
-
-    private static readonly Comparer<StagedKey> ByKey = Comparer<StagedKey>.Create(
-        static (x, y) => x.Key.Span.SequenceCompareTo(y.Key.Span)
-    );
-
-    /// <summary>A key, and where its newest change stands. Equal by key.</summary>
-    private readonly record struct StagedKey(ReadOnlyMemory<byte> Key, int Position);
 }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Loom.Platform;
 using Loom.Raft;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.State;
 
@@ -80,7 +80,7 @@ internal sealed class LeaseTable : ILeaseKeys
 
     /// <summary>The keys that a lease has now, in key order. Later changes are not in it.</summary>
     public ImmutableSortedSet<ReadOnlyMemory<byte>> KeysOf(long id) =>
-        leases.TryGetValue(id, out KeptLease? lease) ? lease.Keys : NoKeys;
+        leases.TryGetValue(id, out KeptLease? lease) ? lease.Keys.ToImmutable() : NoKeys;
 
     /// <summary>
     /// Whether there is a place for one more lease. A user may have no more of them than are free: so no user takes
@@ -99,7 +99,11 @@ internal sealed class LeaseTable : ILeaseKeys
 
     public bool MayUse(long lease, string user, PermissionRanges ranges) =>
         !leases.TryGetValue(lease, out KeptLease? found)
-        || (found.Keys.Count > 0 ? ranges.MayWriteAll(found.Keys) : found.Owner is not { } owner || owner.Name == user);
+        || (
+            found.Keys.Count > 0
+                ? ranges.MayWriteAll(found.Keys.ToImmutable())
+                : found.Owner is not { } owner || owner.Name == user
+        );
 
     public bool MayReadKeys(long lease, PermissionRanges ranges) => ranges.MayReadAll(KeysOf(lease));
 
@@ -112,7 +116,7 @@ internal sealed class LeaseTable : ILeaseKeys
     {
         if (!leases.TryGetValue(lease.Id, out KeptLease? kept))
         {
-            leases.Add(lease.Id, kept = new KeptLease { Owner = OwnerOf(lease), Keys = NoKeys });
+            leases.Add(lease.Id, kept = new KeptLease { Owner = OwnerOf(lease) });
         }
         else
         {
@@ -145,12 +149,6 @@ internal sealed class LeaseTable : ILeaseKeys
     /// <summary>A version of a key is written that names this lease; 0: none, or the key is deleted.</summary>
     public void Write(ReadOnlyMemory<byte> key, long id)
     {
-        // Most states have no lease, and pay this much for them.
-        if (id == 0 && byKey.Count == 0)
-        {
-            return;
-        }
-
         if (byKey.TryGetValue(key, out KeptLease? old))
         {
             if (old.Lease.Id == id)
@@ -159,7 +157,7 @@ internal sealed class LeaseTable : ILeaseKeys
             }
 
             byKey.Remove(key);
-            old.Keys = old.Keys.Remove(key);
+            old.Change().Remove(key);
         }
 
         if (id != 0)
@@ -198,7 +196,7 @@ internal sealed class LeaseTable : ILeaseKeys
         long keys = 0;
         foreach (Lease lease in byExpiry.Now)
         {
-            keys += KeysOf(lease.Id).Count;
+            keys += leases[lease.Id].Keys.Count;
             if (!lease.IsDue(clusterTime) || due.Count == maxLeases || (keys > maxKeys && due.Count > 0))
             {
                 break;
@@ -229,17 +227,26 @@ internal sealed class LeaseTable : ILeaseKeys
     private void Attach(ReadOnlyMemory<byte> key, long id)
     {
         KeptLease lease = leases[id];
-        lease.Keys = lease.Keys.Add(key);
+        lease.Change().Add(key);
         byKey.Add(key, lease);
     }
 
     private sealed class KeptLease
     {
+        private byte changes;
+
         public Lease Lease { get; set; }
 
-        public required ImmutableSortedSet<ReadOnlyMemory<byte>> Keys { get; set; }
+        public ImmutableSortedSet<ReadOnlyMemory<byte>>.Builder Keys { get; } = NoKeys.ToBuilder();
 
         public Owner? Owner { get; init; }
+
+        /// <summary>The set changes in place. A reader's copy visits each node that is new since the last one, so those stay few.</summary>
+        public ImmutableSortedSet<ReadOnlyMemory<byte>>.Builder Change()
+        {
+            _ = unchecked(++changes) == 0 ? Keys.ToImmutable() : null;
+            return Keys;
+        }
     }
 
     private sealed class Owner(string name)
@@ -247,24 +254,5 @@ internal sealed class LeaseTable : ILeaseKeys
         public string Name => name;
 
         public int Leases { get; set; }
-    }
-
-    /// <summary>Only for look-ups: nothing is ever enumerated in its order (T4).</summary>
-    private sealed class KeyEquality
-        : IEqualityComparer<ReadOnlyMemory<byte>>,
-            IAlternateEqualityComparer<ReadOnlySpan<byte>, ReadOnlyMemory<byte>>
-    {
-        public static readonly KeyEquality Instance = new();
-
-        public bool Equals(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceEqual(y.Span);
-
-        public int GetHashCode(ReadOnlyMemory<byte> key) => GetHashCode(key.Span);
-
-        public bool Equals(ReadOnlySpan<byte> alternate, ReadOnlyMemory<byte> other) =>
-            alternate.SequenceEqual(other.Span);
-
-        public int GetHashCode(ReadOnlySpan<byte> alternate) => (int)Crc32C.Append(Crc32C.Start, alternate);
-
-        public ReadOnlyMemory<byte> Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
     }
 }

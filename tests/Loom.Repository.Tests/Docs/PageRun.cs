@@ -69,10 +69,29 @@ internal sealed class PageRun : IDisposable
         await using LoomStore store = await LoomStore.OpenAsync(
             new LoomOptions { Name = "default", DataDirectory = Path.Combine(root, "work", "loom-data") }
         );
-        await new LoomJobs(store, "exports").EnqueueAsync(
-            "orders"u8.ToArray(),
-            new() { Key = "request-7", Kind = "Export" }
+        LoomJobs jobs = new(store, "exports");
+        await jobs.EnqueueAsync(
+            "orders",
+            new()
+            {
+                Key = "undo-9",
+                Kind = "Export",
+                MaxAttempts = 1,
+            }
         );
+        using CancellationTokenSource stop = new();
+        Task working = jobs.RunAsync(
+            async (job, ct) =>
+            {
+                await job.StepAsync("upload", _ => Task.CompletedTask, undo: _ => throw new IOException("locked"));
+                await job.FailAsync("refused", retry: false, ct);
+            },
+            stop.Token
+        );
+        await jobs.WaitAsync("undo-9");
+        await stop.CancelAsync();
+        await working;
+        await jobs.EnqueueAsync("orders"u8.ToArray(), new() { Key = "request-7", Kind = "Export" });
     }
 
     private async Task<string?> RunAsync()

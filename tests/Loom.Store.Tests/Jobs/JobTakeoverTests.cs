@@ -76,8 +76,8 @@ internal sealed class JobTakeoverTests
         }
 
         await using ManualWorker worker = jobs.OpenManualWorker();
+        JobInfo dead = (await jobs.WaitAsync(id).AsTask().WaitAsync(Limit))!.Info;
         await worker.NothingIsDueAsync(jobs);
-        JobInfo dead = await jobs.InfoAsync(id);
         Assert.That((dead.State, dead.Attempts), Is.EqualTo((JobState.Dead, 2)));
         Assert.That(dead.Error, Does.Contain("w1 stopped answering"));
     }

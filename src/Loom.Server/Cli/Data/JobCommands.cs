@@ -35,8 +35,14 @@ internal static partial class JobCommands
                 common,
                 new("cancel", "Cancel a job, or all that match, and undo their finished steps"),
                 (queue, id, token) => queue.CancelAsync(id, token),
-                "only a waiting or running job can be cancelled, and none that is being undone",
+                "it has nothing left to stop or undo, or its undo has begun",
                 (queue, filter, token) => queue.CancelAllAsync(filter, token)
+            ),
+            Change(
+                common,
+                new("skip-undo", "Count a failed undo as done by hand, and go on with the earlier ones"),
+                (queue, id, token) => queue.SkipUndoAsync(id, token),
+                "name a job whose undo has failed; for a child, name the topmost job"
             ),
             Change(
                 common,
@@ -164,7 +170,6 @@ internal static partial class JobCommands
             ReadOnlyMemory<byte> json = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(value));
             try
             {
-                // A value that no handler can read could not be taken back.
                 JsonDocument.Parse(json).Dispose();
                 await RequireAsync(session, queue, id!);
                 await queue.SignalAsync(id!, parsed.GetRequiredValue(name), json, session.CancellationToken);

@@ -55,6 +55,30 @@ public sealed class ChildTests
     }
 
     [Test]
+    public async Task Children_count_for_the_concurrency_key_of_their_parent()
+    {
+        await using StepQueue queue = new((job, _) => job.CallAsync("vm", 1, Of("vm")));
+        queue["vm"] = (job, _) => queue.Note(job.Info.ConcurrencyKey ?? "none");
+
+        await queue.BeginAsync(new() { ConcurrencyKey = "tenant" });
+
+        Assert.That(queue.Notes, Is.EqualTo("tenant"));
+    }
+
+    [Test]
+    public async Task A_child_without_a_result_is_not_read_as_zero()
+    {
+        await using StepQueue queue = new((job, _) => job.CallAsync<int, decimal>("price", 1, Of("vm")));
+        queue["vm"] = (_, _) => Task.CompletedTask;
+        Assert.That((await queue.BeginAsync()).Error, Does.Contain("Ask for a nullable type"));
+
+        queue["main"] = (job, _) => job.CallAsync<int, decimal?>("price", 1, Of("vm"));
+        await queue.Jobs.RetryAsync(Id);
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
     public async Task One_retry_wakes_all_that_belongs_to_the_job([Values(Id, Id + "/:b")] string retried)
     {
         await using StepQueue queue = new();

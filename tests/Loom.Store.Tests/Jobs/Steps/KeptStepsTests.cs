@@ -1,3 +1,4 @@
+using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Store.Tests.Jobs.Steps.StepQueue;
@@ -50,6 +51,196 @@ public sealed class KeptStepsTests
         await ReplaceAsync();
 
         Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task No_undo_passes_a_step_whose_result_was_not_stored([Values] bool isLarge)
+    {
+        await using StepQueue queue = new();
+        bool isMended = false;
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "network");
+            await (
+                isMended ? VmAsync(7)
+                : isLarge ? VmAsync(new byte[3 << 20])
+                : VmAsync(new Stack<int>([1, 2]))
+            );
+            Task VmAsync<T>(T result) =>
+                job.StepAsync("vm", _ => Task.FromResult(result), (vm, _) => queue.Note($"undo vm {vm}"));
+        };
+        await queue.BeginAsync();
+
+        Assert.That(await queue.Jobs.CancelAsync(Id));
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "network")));
+        isMended = true;
+        await queue.Jobs.RetryAsync(Id);
+
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "network, undo vm 7, undo network"))
+        );
+    }
+
+    [Test]
+    public async Task A_step_that_has_lost_its_worker_runs_again_for_its_undo()
+    {
+        await using StepQueue queue = new();
+        List<string> keys = [];
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "network");
+            await job.StepAsync(
+                "vm",
+                ct =>
+                {
+                    keys.Add(job.IdempotencyKey);
+                    return Task.Delay(keys.Count == 1 ? Timeout.Infinite : 0, ct);
+                },
+                _ => queue.Note("undo vm")
+            );
+            await queue.Step(job, "dns");
+        };
+        StepQueue.Worker first = queue.Start();
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(async () =>
+        {
+            await queue.Test.AdvanceAsync(FromSeconds(1));
+            return (await queue.Jobs.ListStepsAsync(Id)).Count == 2;
+        });
+
+        first.Kill();
+        await queue.Jobs.CancelAsync(Id);
+        queue.Start();
+
+        Assert.That((await queue.RunAsync(FromMinutes(1))).State, Is.EqualTo(JobState.Cancelled));
+        Assert.That(queue.Notes, Is.EqualTo("network, undo vm, undo network"));
+        Assert.That(keys, Is.EqualTo([keys[0], keys[0]]));
+    }
+
+    [Test]
+    public async Task An_undo_that_this_version_lacks_fails_and_can_be_skipped([Values] bool isInChild)
+    {
+        await using StepQueue queue = new();
+        bool hasUndo = true;
+        queue["vm"] = (job, _) => queue.Step(job, "vm", hasUndo);
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "network");
+            await (isInChild ? job.CallAsync("vm", 1, Of("vm")) : queue.Step(job, "vm", hasUndo));
+            await job.SleepAsync("pause", FromDays(1));
+        };
+        await queue.BeginAsync(new() { MaxAttempts = 1 });
+        Assert.That(await queue.Jobs.SkipUndoAsync(Id), Is.False);
+
+        hasUndo = false;
+        await queue.Jobs.CancelAsync(Id);
+        Assert.That((await queue.RunAsync()).Error, Does.Contain("has no undo in this version").And.Contain("skip it"));
+        await queue.Jobs.RetryAsync(Id);
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "network, vm")));
+
+        Assert.That(await queue.Jobs.SkipUndoAsync(Id));
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "network, vm, undo network"))
+        );
+    }
+
+    [TestCase("branch")]
+    [TestCase("failure", Category = Tier.Slow)]
+    [TestCase("wait", Category = Tier.Slow)]
+    public async Task An_undo_passes_what_a_new_version_has_added_before_its_step(string added)
+    {
+        await using StepQueue queue = new();
+        bool isNew = false;
+        queue["main"] = async (job, _) =>
+        {
+            await Task.WhenAll(VmAsync(), DnsAsync());
+            await job.WaitForSignalAsync<bool>("approve", FromDays(9));
+            await queue.Note("approved");
+
+            async Task VmAsync()
+            {
+                await (
+                    !isNew ? Task.CompletedTask
+                    : added == "failure" ? job.StepAsync("check", _ => job.FailAsync("no", retry: false).AsTask())
+                    : job.SleepAsync("new", FromDays(9))
+                );
+                await (isNew ? queue.Step(job, "newer") : Task.CompletedTask);
+                await queue.Step(job, "vm");
+            }
+
+            async Task DnsAsync()
+            {
+                await job.SleepAsync("later", FromHours(1));
+                await queue.Step(job, "dns", hasUndo: false);
+            }
+        };
+        await queue.BeginAsync(advance: FromHours(1));
+
+        isNew = true;
+        _ = added == "branch" || await queue.Jobs.RetryAsync(Id);
+        await queue.RunAsync();
+        await queue.Jobs.CancelAsync(Id);
+
+        Assert.That((await queue.EndAsync()).Info.IsUndone);
+        Assert.That(queue.Notes, Is.EqualTo("vm, dns, undo vm"));
+    }
+
+    [Test]
+    public async Task A_child_and_the_job_of_a_schedule_have_the_same_idempotency_key_in_a_copy_of_the_store()
+    {
+        string[] notes = new string[2];
+        IReadOnlyList<KeyValue> backup = [];
+        for (int copy = 0; copy < notes.Length; copy++)
+        {
+            await using StepQueue queue = new((job, _) => job.CallAsync("vm", 1, Of("vm")));
+            queue["vm"] = (job, _) => queue.Note(job.IdempotencyKey);
+            if (copy == 0)
+            {
+                await queue.EnqueueAsync();
+                await queue.Jobs.ScheduleAsync("s", "@hourly", 1, new() { Kind = "vm" });
+                backup = queue.Test.Store.Range(KeyRange.All).Pairs;
+            }
+
+            foreach (KeyValue pair in backup)
+            {
+                await queue.Test.Store.PutAsync(pair.Key, pair.Value);
+            }
+
+            queue.Start();
+            await queue.Test.RunJobsAsync(FromHours(1));
+            notes[copy] = queue.Notes;
+        }
+
+        Assert.That(notes[1], Is.EqualTo(notes[0]).And.Contain(", "));
+    }
+
+    [Test]
+    public async Task A_result_of_the_job_that_cannot_be_stored_undoes_nothing(
+        [Values] bool isLarge,
+        [Values] bool completes
+    )
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            await queue.Step(job, "charge");
+            if (isLarge)
+            {
+                job.SetResult(new byte[3 << 20]);
+            }
+            else
+            {
+                job.SetResult(new Stack<int>([1, 2]));
+            }
+
+            await (completes ? job.CompleteAsync(ct) : default);
+        };
+
+        JobInfo dead = await queue.BeginAsync(advance: FromDays(3));
+
+        Assert.That((dead.State, dead.Attempts, queue.Notes), Is.EqualTo((JobState.Dead, 1, "charge")));
     }
 
     [Test]

@@ -47,7 +47,7 @@ public sealed class LateChangeTests
     }
 
     [Test]
-    public async Task A_job_that_waits_to_replace_a_dead_one_begins_when_that_one_is_forgotten([Values] bool isRemoved)
+    public async Task A_job_that_waits_to_replace_a_dead_one_begins_when_that_one_is_removed()
     {
         await using StepQueue queue = new();
         queue["next"] = (job, _) => queue.Note($"next {job.GetPayload<string>().Length}");
@@ -63,9 +63,9 @@ public sealed class LateChangeTests
         };
         await queue.BeginAsync();
         await queue.Jobs.EnqueueAsync(new string('x', 1000), Of("next") with { Key = Id, Replace = true });
-        Assert.That((await queue.RunAsync(FromDays(2))).State, Is.EqualTo(JobState.Dead));
+        Assert.That((await queue.RunAsync(FromDays(400))).Error, Does.Contain("The undo"), "it outlives KeepDead");
 
-        Assert.That(!isRemoved || await queue.Jobs.RemoveAsync(Id));
+        Assert.That(await queue.Jobs.RemoveAsync(Id));
         await queue.Test.RunJobsAsync(FromDays(15));
 
         Assert.That(queue.Notes, Is.EqualTo("next 1000"));

@@ -42,6 +42,44 @@ internal sealed class StepSampleTests
         await host.StopAsync();
     }
 
+    [TestCase("approve", JobState.Done)]
+    [TestCase("withdraw", JobState.Cancelled)]
+    [TestCase(null, JobState.Dead)]
+    public async Task A_race_ends_the_job_as_its_winner_says(string? signal, JobState end)
+    {
+        await using StepQueue queue = new();
+        LoomJobs jobs = queue.Jobs;
+        queue["main"] = async (job, ct) =>
+        {
+            await queue.Step(job, "charge");
+
+            // sample: race
+            Task<Approval> approval = job.WaitForSignalAsync<Approval>("approve", TimeSpan.FromDays(3));
+            Task withdrawal = job.WaitForSignalAsync<string>("withdraw", Timeout.InfiniteTimeSpan);
+            if (await Task.WhenAny(approval, withdrawal) == withdrawal)
+            {
+                await jobs.CancelAsync(job.Id, ct);
+                return;
+            }
+
+            job.SetResult((await approval).By);
+            // end
+        };
+        Assert.That((await queue.BeginAsync()).WaitsFor, Is.EqualTo("signal 'approve', signal 'withdraw'"));
+
+        await (
+            signal switch
+            {
+                "approve" => jobs.SignalAsync(StepQueue.Id, signal, new Approval("ann")).AsTask(),
+                "withdraw" => jobs.SignalAsync(StepQueue.Id, signal, "too dear").AsTask(),
+                _ => queue.Test.RunJobsAsync(TimeSpan.FromDays(3)),
+            }
+        );
+
+        Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(end));
+        Assert.That(queue.Notes, Is.EqualTo(end == JobState.Done ? "charge" : "charge, undo charge"));
+    }
+
     [Test]
     public async Task The_scope_and_the_middleware_of_a_handler_end_when_its_job_waits_and_not_before_its_steps()
     {

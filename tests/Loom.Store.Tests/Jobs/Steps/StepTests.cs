@@ -78,6 +78,104 @@ public sealed class StepTests
     }
 
     [Test]
+    public async Task A_race_keeps_its_winner_although_the_handler_awaits_something_else_before_it(
+        [Values] bool isCancelled
+    )
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            Task approval = job.WaitForSignalAsync<bool>("approve", FromDays(9));
+            Task timer = job.SleepAsync("timer", FromDays(1));
+            await Task.Delay(50, ct);
+            await queue.Step(job, await Task.WhenAny(approval, timer) == approval ? "ship" : "escalate");
+            await job.SleepAsync("close", FromDays(2));
+        };
+        await queue.BeginAsync(advance: FromDays(1));
+        await Wait.UntilAsync(async () => (await queue.RunAsync()).WaitsFor is not null && queue.Notes == "escalate");
+
+        await queue.Jobs.SignalAsync(StepQueue.Id, "approve", true);
+        await queue.Test.RunJobsAsync();
+        Assert.That(!isCancelled || await queue.Jobs.CancelAsync(StepQueue.Id));
+        await Wait.UntilAsync(async () => (await queue.RunAsync(FromDays(1))).EndedAt is not null);
+
+        Assert.That(queue.Notes, Is.EqualTo(isCancelled ? "escalate, undo escalate" : "escalate"));
+    }
+
+    [Test]
+    public async Task A_handler_that_passes_over_a_recorded_step_is_logged([Values] bool isRandom)
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, isRandom ? $"charge {Guid.NewGuid()}" : "charge");
+            await job.SleepAsync("pause", FromDays(1));
+        };
+        using RecordedLog log = new(Microsoft.Extensions.Logging.LogLevel.Warning);
+        queue.Start(options => options.LoggerFactory = log);
+        await queue.EnqueueAsync();
+
+        await queue.RunAsync(FromDays(1));
+
+        Assert.That(log.Lines.Count(line => line.Contains("without the step 'charge")), Is.EqualTo(isRandom ? 1 : 0));
+    }
+
+    [Test]
+    public async Task The_timeline_shows_a_step_and_an_undo_that_run_for_long()
+    {
+        await using StepQueue queue = new();
+        using SemaphoreSlim ends = new(0);
+        queue["main"] = async (job, _) =>
+        {
+            await job.StepAsync("slow", ends.WaitAsync, ends.WaitAsync);
+            await queue.Fail(job, "next");
+        };
+        async Task<bool> ShowsAsync(JobState state, JobUndoState undo)
+        {
+            await queue.Test.AdvanceAsync(FromSeconds(1));
+            return (await queue.Jobs.ListStepsAsync(StepQueue.Id)).Any(step =>
+                (step.Name, step.State, step.Undo) == ("slow", state, undo)
+            );
+        }
+
+        queue.Start();
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(() => ShowsAsync(JobState.Running, JobUndoState.Possible));
+        ends.Release();
+        await Wait.UntilAsync(() => ShowsAsync(JobState.Done, JobUndoState.Running));
+        ends.Release();
+
+        Assert.That((await queue.EndAsync()).Info.IsUndone);
+        Assert.That((await queue.Jobs.ListStepsAsync(StepQueue.Id))[0].Attempts, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_long_step_that_kills_its_workers_is_no_progress()
+    {
+        await using StepQueue queue = new();
+        int begun = 0;
+        queue["main"] = (job, _) =>
+            job.StepAsync("poison", ct => Task.Delay(Interlocked.Increment(ref begun) > 0 ? -1 : 0, ct));
+        await queue.EnqueueAsync(new() { MaxAttempts = 2 });
+        for (int death = 1; death <= 3; death++)
+        {
+            StepQueue.Worker worker = queue.Start();
+            await Wait.UntilAsync(async () =>
+            {
+                await queue.Test.AdvanceAsync(FromSeconds(2));
+                return begun == death;
+            });
+            await queue.Test.AdvanceAsync(FromSeconds(2));
+            await Wait.UntilAsync(async () => (await queue.Jobs.ListStepsAsync(StepQueue.Id)).Count == 1);
+            worker.Kill();
+        }
+
+        queue.Start();
+        await queue.Test.AdvanceAsync(FromMinutes(1));
+        Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(JobState.Dead));
+    }
+
+    [Test]
     public async Task Attempts_belong_to_the_step_and_its_neighbour_runs_once()
     {
         await using StepQueue queue = new();

@@ -50,6 +50,154 @@ public sealed class WaitTests
     }
 
     [Test]
+    public async Task A_handler_that_takes_a_timeout_for_its_signal_is_stopped_until_it_awaits_the_winner(
+        [Values] bool returns
+    )
+    {
+        await using StepQueue queue = new();
+        bool isMended = false;
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "charge");
+            Task winner = await Task.WhenAny(
+                job.WaitForSignalAsync<bool>("approve", FromDays(1)),
+                job.WaitForSignalAsync<bool>("withdraw", FromDays(1))
+            );
+            await (isMended ? winner : Task.CompletedTask);
+            await (returns ? Task.CompletedTask : queue.Step(job, "ship"));
+        };
+
+        JobInfo stopped = await queue.BeginAsync(advance: FromDays(1));
+        Assert.That((stopped.State, queue.Notes), Is.EqualTo((JobState.Dead, "charge")));
+        Assert.That(stopped.Error, Does.Contain("Await the winner"));
+        Assert.That(await queue.Jobs.PurgeAsync(JobState.Dead), Is.Zero, "it owes an undo");
+
+        isMended = true;
+        await queue.Jobs.RetryAsync(Id);
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "charge, undo charge")));
+    }
+
+    [Test]
+    public async Task A_branch_that_cancels_its_job_after_a_timeout_stops_the_other_branches()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            await queue.Step(job, "network");
+            await Task.WhenAll(InvoiceAsync(), ApprovalAsync());
+
+            async Task InvoiceAsync()
+            {
+                await job.SleepAsync("month", FromDays(30));
+                await queue.Step(job, "invoice");
+            }
+
+            async Task ApprovalAsync()
+            {
+                try
+                {
+                    await AwaitApprovalAsync(job, ct);
+                }
+                catch (StepFailedException)
+                {
+                    await queue.Jobs.CancelAsync(job.Id, ct);
+                }
+            }
+        };
+
+        await queue.BeginAsync(advance: FromDays(3));
+
+        Assert.That(
+            ((await queue.EndAsync()).Info.State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "network, undo network"))
+        );
+    }
+
+    [Test]
+    public async Task The_timeout_of_a_loser_stops_nothing()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            await Task.WhenAny(
+                job.WaitForSignalAsync<bool>("hurry", FromDays(2)),
+                job.SleepAsync("usual", FromDays(1))
+            );
+            await job.SleepAsync("pause", FromDays(2));
+            await queue.Step(job, "ship");
+        };
+
+        Assert.That((await queue.BeginAsync(advance: FromDays(3))).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task A_wait_until_a_date_is_replayed_after_that_date()
+    {
+        await using StepQueue queue = new();
+        DateTimeOffset date = queue.Test.Time.GetUtcNow().AddDays(1);
+        queue["main"] = async (job, _) =>
+        {
+            await job.SleepAsync("until", date - queue.Test.Time.GetUtcNow());
+            await job.SleepAsync("pause", FromDays(1));
+        };
+
+        Assert.That((await queue.BeginAsync(advance: FromDays(2))).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task A_signal_that_cannot_be_read_is_replaced_unless_a_run_has_gone_on_from_it([Values] bool wasUsed)
+    {
+        static async Task AwaitNumberAsync(JobClaim job, CancellationToken _)
+        {
+            await job.WaitForSignalAsync<int>("approve", FromDays(3));
+            await job.SleepAsync("pause", FromDays(1));
+        }
+
+        await using StepQueue queue = new(wasUsed ? AwaitNumberAsync : AwaitApprovalAsync);
+        await queue.BeginAsync();
+        await queue.Jobs.SignalAsync(Id, "approve", 7);
+        await queue.RunAsync();
+        queue["main"] = AwaitApprovalAsync;
+
+        string error = (await queue.RunAsync(FromDays(1))).Error!;
+
+        Assert.That(error.Contains("send the signal again", StringComparison.Ordinal), Is.EqualTo(!wasUsed), error);
+        if (wasUsed)
+        {
+            await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "the first one stands");
+            return;
+        }
+
+        await queue.Jobs.SignalAsync(Id, "approve", "yes");
+        JobDetails done = await queue.EndAsync();
+        Assert.That((done.GetResult<string>(), done.Info.Error), Is.EqualTo(("yes", (string?)null)));
+    }
+
+    [Test]
+    public async Task A_signal_right_before_a_write_of_the_worker_is_not_missed([Range(1, 3)] int write)
+    {
+        await using StepQueue queue = new();
+        using CancellationTokenSource stop = new();
+        int writes = 0;
+
+        // The worker claims the job, records its wait, and parks it.
+        ILoomReplica worker = Records.OtherProcess.Of(queue.Test.Store, call =>
+        {
+            if (call == nameof(ILoomReplica.TransactAsync) && ++writes == write)
+            {
+                Records.Shop.Outside(async () => await queue.Jobs.SignalAsync(Id, "approve", "yes"));
+            }
+        });
+        await queue.EnqueueAsync();
+
+        Task working = worker.Jobs("q").RunAsync(AwaitApprovalAsync, stop.Token);
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("yes"));
+        await stop.CancelAsync();
+        await working;
+    }
+
+    [Test]
     public async Task A_signal_for_an_unknown_or_ended_job_or_after_its_timeout_is_refused()
     {
         await using StepQueue queue = new(

@@ -1,0 +1,30 @@
+using System.IO.Hashing;
+
+namespace Loom.Store.Mvcc;
+
+/// <summary>
+/// Only for look-ups: nothing is ever enumerated in its order (T4). Each process has its own seed, so no caller can
+/// choose keys that collide.
+/// </summary>
+internal sealed class KeyEquality
+    : IEqualityComparer<ReadOnlyMemory<byte>>,
+        IAlternateEqualityComparer<ReadOnlySpan<byte>, ReadOnlyMemory<byte>>
+{
+    public static readonly KeyEquality Instance = new();
+
+    private static readonly long Seed = HashCode.Combine(0);
+
+#pragma warning disable RS0030 // System.IO.Hashing does no I/O; its namespace only says so.
+    public static ulong Hash(ReadOnlySpan<byte> key) => XxHash3.HashToUInt64(key, Seed);
+#pragma warning restore RS0030
+
+    public bool Equals(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceEqual(y.Span);
+
+    public int GetHashCode(ReadOnlyMemory<byte> key) => GetHashCode(key.Span);
+
+    public bool Equals(ReadOnlySpan<byte> alternate, ReadOnlyMemory<byte> other) => alternate.SequenceEqual(other.Span);
+
+    public int GetHashCode(ReadOnlySpan<byte> alternate) => (int)Hash(alternate);
+
+    public ReadOnlyMemory<byte> Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
+}
