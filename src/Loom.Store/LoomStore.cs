@@ -110,7 +110,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
 
     StoreHistory IStoreView.History => Volatile.Read(ref access)?.Replica.Machine.History ?? StoreHistory.Endless;
 
-    long IStoreView.ClusterTime => Replica.ClusterTime;
+    long IStoreView.ClusterTime => Replica.LogTime;
 
     bool IStoreView.IsView => !Access.Trusts;
 

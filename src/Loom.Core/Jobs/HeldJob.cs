@@ -292,44 +292,41 @@ internal sealed class HeldJob : IAsyncDisposable
         CancellationToken token
     )
     {
+        int lostKeepers = 0;
         for (bool wasInDoubt = false; ; )
         {
             (StoredJob known, DateTimeOffset now) = (stored, Store.Time.GetUtcNow());
             JobRecord next = Next(known, end, now);
-            ValueTask<(TransactionResult?, bool)> Send(long keeper) =>
-                SendAsync([known.Unchanged], JobWrites.Move(Keys, Id, known, next, now, keeper), own, token);
-            (TransactionResult? result, bool inDoubt) = next is { State: JobState.Done, ExpiresAt: null }
-                ? await WithKeeperAsync(Send, token).ConfigureAwait(false)
-                : await Send(0).ConfigureAwait(false);
-            if (result is not null)
+            long keeper = 0;
+            try
             {
-                return (result, next);
+                keeper = next is { State: JobState.Done, ExpiresAt: null }
+                    ? await KeeperAsync(token).ConfigureAwait(false)
+                    : 0;
+                List<Operation> writes = JobWrites.Move(Keys, Id, known, next, now, keeper);
+                (TransactionResult? result, bool inDoubt) = await SendAsync([known.Unchanged], writes, own, token)
+                    .ConfigureAwait(false);
+                wasInDoubt |= inDoubt;
+                if ((result ?? await FindOwnAsync(wasInDoubt, token).ConfigureAwait(false)) is { } found)
+                {
+                    return (found, next);
+                }
             }
-
-            wasInDoubt |= inDoubt;
-            if (await FindOwnAsync(wasInDoubt, token).ConfigureAwait(false) is { } found)
+            catch (LoomException refusal)
+                when (refusal.Code == LoomErrorCode.LeaseNotFound && keeper != 0 && ++lostKeepers < 3)
             {
-                return (found, next);
+                SharedLeases.Forget(Store, keeper);
             }
         }
     }
 
-    /// <summary>The grant of the lease for a job that is done is repeated, as the completion itself is.</summary>
-    private ValueTask<T> WithKeeperAsync<T>(Func<long, ValueTask<T>> send, CancellationToken token)
-    {
-        bool isSent = false;
-        ValueTask<T> Send(long keeper)
-        {
-            isSent = true;
-            return send(keeper);
-        }
-
-        return Retries.RunAsync(
-            () => SharedLeases.WriteAsync(Store, Keys.Done.Text(""), Worker.Options.KeepDone, Send, token),
-            (error, _) => !isSent && error.MayRetryIfIdempotent && lease.Lives ? IdempotentRetry.Pause : null,
+    /// <summary>The lease for a job that is done. Its grant is repeated, as the completion itself is.</summary>
+    private ValueTask<long> KeeperAsync(CancellationToken token) =>
+        Retries.RunAsync(
+            () => SharedLeases.TakeAsync(Store, Keys.Done.Text(""), Worker.Options.KeepDone, token),
+            (error, _) => error.MayRetryIfIdempotent && lease.Lives ? IdempotentRetry.Pause : null,
             token
         );
-    }
 
     private JobRecord Next(StoredJob known, RunEnd end, DateTimeOffset now)
     {

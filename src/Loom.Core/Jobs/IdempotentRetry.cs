@@ -22,21 +22,23 @@ internal static class IdempotentRetry
         CancellationToken token
     )
     {
-        bool inDoubt = false;
-        try
+        for (bool inDoubt = false; ; await Task.Delay(Pause, token).ConfigureAwait(false))
         {
-            return (await Retries.RunAsync(write, PauseAfter, token).ConfigureAwait(false), inDoubt);
-        }
-        catch (Exception exception)
-            when (inDoubt && exception is ObjectDisposedException or LoomException { Outcome: WriteOutcome.NotApplied })
-        {
-            throw Unknown(exception);
-        }
-
-        TimeSpan? PauseAfter(LoomException error, int tries)
-        {
-            inDoubt |= error.Outcome == WriteOutcome.Unknown;
-            return error.MayRetryIfIdempotent && lease.Lives ? Pause : null;
+            try
+            {
+                return (await write().ConfigureAwait(false), inDoubt);
+            }
+            catch (LoomException error) when (error.MayRetryIfIdempotent && lease.Lives)
+            {
+                inDoubt |= error.Outcome == WriteOutcome.Unknown;
+            }
+            catch (Exception exception)
+                when (inDoubt
+                    && exception is ObjectDisposedException or LoomException { Outcome: WriteOutcome.NotApplied }
+                )
+            {
+                throw Unknown(exception);
+            }
         }
     }
 

@@ -128,10 +128,8 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         }
     }
 
-    private async ValueTask EndAsync(RunEnd? end) =>
-        _ = end is null
-            ? null
-            : await held.EndAsync(end, HeldJob.Nothing, CancellationToken.None).ConfigureAwait(false);
+    private ValueTask<TransactionResult> EndAsync(RunEnd? end) =>
+        end is null ? default : held.EndAsync(end, HeldJob.Nothing, CancellationToken.None);
 
     /// <summary>Null: the claim has ended, or the job is given back.</summary>
     private RunEnd? EndOf(Exception? exception)

@@ -16,8 +16,10 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     /// <summary>A job with a journal keeps it for its timeline, so a timer forgets that job. All others get a lease.</summary>
     public static RunEnd Completed(ReadOnlyMemory<byte> result, bool hasUndo, TimeSpan kept) =>
         new(Done, (job, now) =>
-            job.Ended(JobState.Done, now) with
+            job with
             {
+                State = JobState.Done,
+                EndedAt = now,
                 Payload = default,
                 HasPayload = false,
                 Result = result,

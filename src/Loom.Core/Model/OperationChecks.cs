@@ -72,7 +72,7 @@ internal static class OperationChecks
             return new RequestError(LoomErrorCode.TooManyOperations, "");
         }
 
-        foreach (Compare compare in transaction.Compares)
+        foreach (Compare compare in transaction.Compares.Each())
         {
             if (CheckKey(compare.Range.Start) is { } error)
             {
@@ -91,7 +91,7 @@ internal static class OperationChecks
         ref int together
     )
     {
-        foreach (Operation operation in operations)
+        foreach (Operation operation in operations.Each())
         {
             RequestError? error = operation switch
             {

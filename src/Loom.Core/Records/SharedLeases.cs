@@ -36,22 +36,41 @@ internal sealed class SharedLeases
     )
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
-        SharedLeases leases = OfUsers.Of(store);
         for (int tries = 1; ; tries++)
         {
-            ct.ThrowIfCancellationRequested();
-            long clusterTime = await ClusterTimeAsync(store, ct).ConfigureAwait(false);
-            Shared lease = leases.Take(store, map, timeToLive.TotalSeconds, clusterTime);
-            long id = await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
+            long id = await TakeAsync(store, map, timeToLive, ct).ConfigureAwait(false);
             try
             {
                 return await write(id).ConfigureAwait(false);
             }
             catch (LoomException error) when (error.Code == LoomErrorCode.LeaseNotFound && tries < MaxTries)
             {
-                // The lease was revoked, or it ended while the write waited. Nothing was applied.
-                leases.Forget(lease);
+                Forget(store, id);
             }
+        }
+    }
+
+    /// <summary>The lease for one put.</summary>
+    public static async ValueTask<long> TakeAsync(
+        ILoomStore store,
+        string map,
+        TimeSpan timeToLive,
+        CancellationToken ct
+    )
+    {
+        ct.ThrowIfCancellationRequested();
+        long clusterTime = await ClusterTimeAsync(store, ct).ConfigureAwait(false);
+        Shared lease = OfUsers.Of(store).Take(store, map, timeToLive.TotalSeconds, clusterTime);
+        return await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
+    }
+
+    /// <summary>The lease was revoked, or it ended while a write waited. Nothing was applied.</summary>
+    public static void Forget(ILoomStore store, long id)
+    {
+        SharedLeases leases = OfUsers.Of(store);
+        lock (leases.gate)
+        {
+            leases.known.RemoveAll(one => one.Granted == id);
         }
     }
 
@@ -104,7 +123,7 @@ internal sealed class SharedLeases
             long clusterTime = await ClusterTimeAsync(store, CancellationToken.None).ConfigureAwait(false);
             lock (gate)
             {
-                lease.GrantedAt = clusterTime;
+                (lease.Granted, lease.GrantedAt) = (grant.Id, clusterTime);
             }
 
             return grant.Id;
@@ -155,6 +174,9 @@ internal sealed class SharedLeases
         public Lazy<Task<long>> Id { get; }
 
         public int Puts { get; set; }
+
+        /// <summary>The id; 0 while the grant is under way.</summary>
+        public long Granted { get; set; }
 
         /// <summary>Cluster time, ns; null while the grant is under way.</summary>
         public long? GrantedAt { get; set; }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Loom.Raft.Proposals;
+using Loom.Store.Model;
 using MessagePack;
 
 namespace Loom.Store.Commands;
@@ -220,7 +221,7 @@ internal static class CommandWriter
     {
         writer.WriteArrayHeader(3);
         writer.WriteArrayHeader(transaction.Compares.Count);
-        foreach (Compare compare in transaction.Compares)
+        foreach (Compare compare in transaction.Compares.Each())
         {
             writer.WriteArrayHeader(6);
             writer.Write((int)compare.Target);
@@ -237,7 +238,7 @@ internal static class CommandWriter
     private static void Write(ref MessagePackWriter writer, IReadOnlyList<Operation> operations)
     {
         writer.WriteArrayHeader(operations.Count);
-        foreach (Operation operation in operations)
+        foreach (Operation operation in operations.Each())
         {
             writer.WriteArrayHeader(2);
             switch (operation)

@@ -26,6 +26,9 @@ internal sealed partial class StoreReplica
     /// <summary>The log's index up to which this replica has applied.</summary>
     public long AppliedIndex => node.Status.AppliedIndex;
 
+    /// <summary>The cluster time of the newest entry that this replica has, in ns (T5).</summary>
+    public long LogTime => node.Status is var raft ? Math.Max(raft.LogTime, raft.ClusterTime) : 0;
+
     /// <summary>How many operations this member accepts in a transaction.</summary>
     public OperationLimits Operations => OperationLimits.Of(Options.MaxTransactionOperations);
 

@@ -118,7 +118,7 @@ internal static class Authorization
 
     private static bool IsPermitted(Transaction transaction, Grants grants)
     {
-        foreach (Compare compare in transaction.Compares)
+        foreach (Compare compare in transaction.Compares.Each())
         {
             if (!grants.MayRead(compare.Range))
             {
@@ -144,7 +144,7 @@ internal static class Authorization
 
     private static bool IsPermitted(IReadOnlyList<Operation> operations, Grants grants)
     {
-        foreach (Operation operation in operations)
+        foreach (Operation operation in operations.Each())
         {
             bool isPermitted = operation switch
             {

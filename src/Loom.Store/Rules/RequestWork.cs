@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
@@ -57,7 +58,7 @@ internal ref struct RequestWork(ReadView state)
 
     private bool Add(Transaction transaction)
     {
-        foreach (Compare compare in transaction.Compares)
+        foreach (Compare compare in transaction.Compares.Each())
         {
             bool readsRecords = compare.Target == CompareTarget.Value;
             if ((!compare.Range.IsSingle || readsRecords) && !Add(compare.Range, state, readsRecords, 0))
@@ -71,7 +72,7 @@ internal ref struct RequestWork(ReadView state)
 
     private bool Add(IReadOnlyList<Operation> operations)
     {
-        foreach (Operation operation in operations)
+        foreach (Operation operation in operations.Each())
         {
             bool isWithin = operation switch
             {

@@ -1,4 +1,5 @@
 using Loom.Store.Commands;
+using Loom.Store.Model;
 
 namespace Loom.Store.Rules;
 
@@ -41,7 +42,7 @@ internal static class SpaceCost
     private static long Of(IReadOnlyList<Operation> branch)
     {
         long cost = 0;
-        foreach (Operation operation in branch)
+        foreach (Operation operation in branch.Each())
         {
             cost += operation switch
             {

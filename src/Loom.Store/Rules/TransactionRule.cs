@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
@@ -82,7 +83,7 @@ internal static class TransactionRule
     private static void Choose(Transaction transaction, IReadState state, List<bool> path)
     {
         bool held = true;
-        foreach (Compare compare in transaction.Compares)
+        foreach (Compare compare in transaction.Compares.Each())
         {
             if (!CompareRule.Holds(compare, state))
             {
@@ -92,7 +93,7 @@ internal static class TransactionRule
         }
 
         path.Add(held);
-        foreach (Operation operation in Branch(transaction, held))
+        foreach (Operation operation in Branch(transaction, held).Each())
         {
             if (operation is NestedOperation nested)
             {
@@ -110,7 +111,7 @@ internal static class TransactionRule
     )
         where TState : IReadState
     {
-        foreach (Operation operation in Branch(transaction, path[at++]))
+        foreach (Operation operation in Branch(transaction, path[at++]).Each())
         {
             LoomErrorCode refusal = operation is NestedOperation nested
                 ? Check(nested.Transaction, state, path, ref at, check)

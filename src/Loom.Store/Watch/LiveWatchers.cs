@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Watch;
 
@@ -42,27 +43,31 @@ internal sealed class LiveWatchers(WatchLimits limits)
         }
     }
 
-    public void HandOut(PublishedRevision revision)
+    public void HandOut(KeptRevision revision)
     {
-        foreach (PublishedEvent change in revision.Events)
+        for (int at = 0; revision.TryNext(ref at, out ReadOnlyMemory<byte> record); )
         {
+            PublishedEvent? change = null;
             matched.Clear();
-            index.Find(change.Key, matched);
+            index.Find(RecordCodec.Key(record.Span), matched);
             foreach (Watcher watcher in matched)
             {
-                if (revision.Revision >= watcher.Next && watcher.Wants(change))
+                if (revision.Revision >= watcher.Next && watcher.Wants(record.Span))
                 {
-                    Gather(watcher, change);
+                    Gather(watcher, change ??= revision.EventOf(record));
                 }
             }
         }
 
+        PublishedRevision? whole = null;
         foreach (Watcher watcher in touched)
         {
             List<PublishedEvent> events = watcher.Gathered!;
             watcher.Gathered = null;
             PublishedRevision part =
-                events.Count == revision.Events.Length ? revision : new(revision.Revision, [.. events]);
+                events.Count == revision.Count
+                    ? whole ??= new(revision.Revision, [.. events])
+                    : new(revision.Revision, [.. events]);
             Keep(events);
             watcher.QuietSince = 0;
             if (!watcher.TryPush(part, limits.Queued))

@@ -23,27 +23,10 @@ internal sealed class PublishedEvent(WatchEvent plain)
         set => Volatile.Write(ref withPrevious, value);
     }
 
-    // The objects around key and value.
-    private const int Overhead = 192;
+    /// <summary>The objects around key and value.</summary>
+    public const int Overhead = 192;
 
-    /// <summary>
-    /// Copies a change that is being applied. Its bytes are a slice of everything that came with it in one message. An
-    /// event that is kept must not keep all that in memory.
-    /// </summary>
-    public static PublishedEvent Copy(in Change change)
-    {
-        byte[] bytes = new byte[change.Key.Length + change.Value.Length];
-        change.Key.CopyTo(bytes);
-        change.Value.CopyTo(bytes.AsMemory(change.Key.Length));
-        KeyValue pair = change.ToPair() with
-        {
-            Key = bytes.AsMemory(0, change.Key.Length),
-            Value = bytes.AsMemory(change.Key.Length),
-        };
-        return new(new WatchEvent(change.IsTombstone ? WatchEventKind.Delete : WatchEventKind.Put, pair));
-    }
-
-    /// <summary>A change that was read back.</summary>
+    /// <summary>The event keeps the bytes.</summary>
     public static PublishedEvent Read(RecordKey at, ReadOnlyMemory<byte> record) =>
         new(
             new WatchEvent(

@@ -13,8 +13,8 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     private const int LargestTimes = 8;
 
     private readonly Lock gate = new();
-    private readonly PublishedRevision?[] places = new PublishedRevision?[maxRevisions];
-    private readonly List<PublishedRevision> staged = [];
+    private readonly KeptRevision?[] places = new KeptRevision?[maxRevisions];
+    private readonly List<KeptRevision> staged = [];
     private long first = 1;
     private long next = 1;
     private long bytes;
@@ -30,18 +30,10 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     /// <summary>The applier: what an entry changes, before it is published.</summary>
     public void Stage(ReadOnlySpan<Change> changes)
     {
-        if (changes.IsEmpty || !Keeps)
+        if (!changes.IsEmpty && Keeps)
         {
-            return;
+            staged.Add(new(changes, LargestTimes * maxBytes));
         }
-
-        PublishedEvent[] events = new PublishedEvent[changes.Length];
-        for (int i = 0; i < events.Length; i++)
-        {
-            events[i] = PublishedEvent.Copy(changes[i]);
-        }
-
-        staged.Add(new(changes[0].At.Main, events));
     }
 
     /// <summary>The applier: what it staged is published.</summary>
@@ -58,7 +50,7 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     /// The applier: revisions that follow each other. Where they do not join what is there, because nothing was kept
     /// before, that is forgotten.
     /// </summary>
-    public void Add(ReadOnlySpan<PublishedRevision> revisions)
+    public void Add(ReadOnlySpan<KeptRevision> revisions)
     {
         lock (gate)
         {
@@ -67,7 +59,7 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
                 Clear(revisions[0].Revision);
             }
 
-            foreach (PublishedRevision revision in revisions)
+            foreach (KeptRevision revision in revisions)
             {
                 Add(revision);
             }
@@ -87,7 +79,7 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
     /// <summary>
     /// Copies what it has from a revision on, as far as it fits. False: that revision is not here any more, or not yet.
     /// </summary>
-    public bool TryCopy(long from, Span<PublishedRevision> copies, out int count)
+    public bool TryCopy(long from, Span<KeptRevision> copies, out int count)
     {
         lock (gate)
         {
@@ -109,7 +101,7 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
 
     private int Place(long revision) => (int)(revision % maxRevisions);
 
-    private void Add(PublishedRevision revision)
+    private void Add(KeptRevision revision)
     {
         places[Place(next++)] = revision;
         bytes += revision.Bytes;
@@ -122,7 +114,7 @@ internal sealed class RecentRevisions(int maxRevisions, long maxBytes)
             || (bytes > maxBytes && (next - first > 1 || bytes > LargestTimes * maxBytes) && first < next)
         )
         {
-            ref PublishedRevision? oldest = ref places[Place(first++)];
+            ref KeptRevision? oldest = ref places[Place(first++)];
             bytes -= oldest!.Bytes;
             oldest = null;
         }

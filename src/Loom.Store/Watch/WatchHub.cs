@@ -27,7 +27,7 @@ internal sealed class WatchHub
     private readonly Lock gate = new();
     private readonly LiveWatchers live;
     private readonly AllWatchers all = new();
-    private readonly PublishedRevision[] one = new PublishedRevision[1];
+    private readonly KeptRevision[] one = new KeptRevision[1];
     private StateGeneration state;
     private long published;
     private long dispatched;

@@ -1,3 +1,5 @@
+using Loom.Store.Mvcc;
+
 namespace Loom.Store.Watch;
 
 /// <summary>Who takes what a watcher delivers. One thread at a time takes from all watchers of one owner.</summary>
@@ -85,13 +87,7 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
         }
     }
 
-    public bool Wants(PublishedEvent change) =>
-        change.Plain.Kind switch
-        {
-            WatchEventKind.Put => query.Puts,
-            WatchEventKind.Delete => query.Deletes,
-            _ => throw new ArgumentOutOfRangeException(nameof(change)),
-        };
+    public bool Wants(ReadOnlySpan<byte> record) => RecordCodec.IsTombstone(record) ? query.Deletes : query.Puts;
 
     /// <summary>The hub: queues a revision. False: there is no room, and it has fallen behind.</summary>
     public bool TryPush(PublishedRevision revision, int maxQueued)

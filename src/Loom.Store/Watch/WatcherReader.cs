@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.Watch;
 
@@ -84,7 +85,7 @@ internal sealed class WatcherReader(WatchHub hub)
         }
 
         long upTo = gap.UpTo;
-        PublishedRevision[] copies = new PublishedRevision[Math.Min(RecentPage, upTo - gap.From + 1)];
+        KeptRevision[] copies = new KeptRevision[Math.Min(RecentPage, upTo - gap.From + 1)];
         if (hub.Recent.TryCopy(gap.From, copies, out int count))
         {
             upTo = Math.Min(upTo, gap.From + count - 1);
@@ -156,18 +157,18 @@ internal sealed class WatcherReader(WatchHub hub)
     /// What a watcher wants of some revisions, as much as one batch may hold. Returns the revision through which that
     /// is complete.
     /// </summary>
-    private static long Select(Watcher watcher, ReadOnlySpan<PublishedRevision> revisions, List<PublishedEvent> found)
+    private static long Select(Watcher watcher, ReadOnlySpan<KeptRevision> revisions, List<PublishedEvent> found)
     {
         long bytes = 0;
-        foreach (PublishedRevision revision in revisions)
+        foreach (KeptRevision revision in revisions)
         {
             int before = found.Count;
-            foreach (PublishedEvent change in revision.Events)
+            for (int at = 0; revision.TryNext(ref at, out ReadOnlyMemory<byte> record); )
             {
-                if (watcher.Range.Contains(change.Key) && watcher.Wants(change))
+                if (watcher.Range.Contains(RecordCodec.Key(record.Span)) && watcher.Wants(record.Span))
                 {
-                    found.Add(change);
-                    bytes += change.Bytes;
+                    found.Add(revision.EventOf(record));
+                    bytes += found[^1].Bytes;
                 }
             }
 

@@ -98,12 +98,14 @@ internal sealed class WatchHubTests
     {
         const int Most = 100_000;
         RecentRevisions recent = new(16, Most);
-        recent.Add([new PublishedRevision(1, [Event(10)]), new PublishedRevision(2, [Event(times * Most)])]);
-        PublishedRevision[] copies = new PublishedRevision[2];
+        static KeptRevision Kept(long revision, int bytes) =>
+            new([new Store.Mvcc.Change(new(revision, 0), false, new byte[1], new byte[bytes], 1, 1, 0)], 8 * Most);
+        recent.Add([Kept(1, 10), Kept(2, times * Most)]);
+        KeptRevision[] copies = new KeptRevision[2];
         Assert.That(recent.TryCopy(2, copies, out int count), Is.EqualTo(stays));
         Assert.That(count, Is.EqualTo(stays ? 1 : 0));
         Assert.That(recent.TryCopy(1, copies, out _), Is.False);
-        recent.Add([new PublishedRevision(3, [Event(10)])]);
+        recent.Add([Kept(3, 10)]);
         Assert.That(recent.TryCopy(2, copies, out _), Is.False, "it went when the next came");
         Assert.That(recent.TryCopy(3, copies, out _), Is.True);
     }
