@@ -28,7 +28,7 @@ public sealed partial class LoomJobs
         }
     }
 
-    /// <summary>Counts the undo that has failed as done, because you have done it by hand. The undos of earlier steps then run.</summary>
+    /// <summary>Counts one failed undo as done, because you have done it by hand: that of the last step that is not undone. The other undos then run.</summary>
     /// <param name="id">The job's id. For an undo in a child, that of the topmost job.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>False, and nothing changed: the job is unknown, is a child, or is not dead of a failed undo.</returns>

@@ -16,7 +16,7 @@ internal sealed class StepCalls(StepEntries entries)
     private readonly Dictionary<string, StepCall> byName = [];
     private readonly Queue<StepCall> fresh = [];
     private readonly SortedSet<StepOrder> writing = [];
-    private readonly List<StepFailedException> unthrown = [];
+    private readonly List<(StepOrder Order, StepFailedException Failure)> failures = [];
 
     // Children that end in one entry have one order. Their names decide.
     private readonly PriorityQueue<StepCall, StepRecord> ended = new(
@@ -25,8 +25,9 @@ internal sealed class StepCalls(StepEntries entries)
         )
     );
 
-    // The calls of earlier runs, by the end that came before each.
-    private ILookup<StepOrder, StepRecord>? earlier;
+    // The calls of earlier runs, in the order in which they were made. The second has those that this run is late with.
+    private Queue<StepRecord>? earlier;
+    private readonly List<StepRecord> late = [];
     private StepOrder delivered;
     private int sequence;
     private int open;
@@ -139,7 +140,7 @@ internal sealed class StepCalls(StepEntries entries)
     public bool TryDeliver([NotNullWhen(true)] out StepRecord? entry)
     {
         StepCall? call;
-        earlier ??= entries.All.ToLookup(one => one.After);
+        earlier ??= new(entries.All.Where(IsRecordedCall).OrderBy(one => one.After));
         lock (gate)
         {
             if (!ended.TryPeek(out call, out entry) || (writing.Count > 0 && writing.Min.CompareTo(entry.Order) < 0))
@@ -147,15 +148,12 @@ internal sealed class StepCalls(StepEntries entries)
                 return AwaitsCall = false;
             }
 
-            // The handler may be awaiting something that is no step. It must not find the loser of its race ended too.
-            AwaitsCall =
-                call.After != delivered && entry.Order != delivered && earlier[delivered].Any(one => Find(one) is null);
-            if (AwaitsCall)
+            if (AwaitsCall = IsLateFor(entry))
             {
                 return false;
             }
 
-            delivered = entry.Order;
+            delivered = delivered.CompareTo(entry.Order) < 0 ? entry.Order : delivered;
         }
 
         Deliver(ended.Dequeue(), entry);
@@ -165,9 +163,14 @@ internal sealed class StepCalls(StepEntries entries)
     /// <summary>From now on, no end waits for a call. False: none did.</summary>
     public bool StopAwaitingCalls()
     {
-        (bool did, AwaitsCall) = (AwaitsCall, false);
-        earlier = did ? Array.Empty<StepRecord>().ToLookup(one => one.After) : earlier;
-        return did;
+        if (!AwaitsCall)
+        {
+            return false;
+        }
+
+        (AwaitsCall, earlier) = (false, []);
+        late.Clear();
+        return true;
     }
 
     /// <summary>For an undo: the call gives its default. What follows it stands where it stood.</summary>
@@ -181,6 +184,30 @@ internal sealed class StepCalls(StepEntries entries)
         Deliver(call, null);
     }
 
+    /// <summary>A signal that has come early does not show that a run has asked for it.</summary>
+    private static bool IsRecordedCall(StepRecord entry) =>
+        entry is not { Kind: JobStepKind.Signal, State: JobState.Done } || entry.After != default;
+
+    /// <summary>
+    /// The handler may be awaiting something that is no step. It must not find the loser of its race ended too. A call
+    /// that had ended before this one began was in no race with it, and a new version may have dropped it.
+    /// </summary>
+    private bool IsLateFor(StepRecord end)
+    {
+        while (earlier!.TryPeek(out StepRecord? first) && first.After.CompareTo(end.Order) < 0)
+        {
+            late.Add(earlier.Dequeue());
+        }
+
+        late.RemoveAll(one => Find(one) is not null);
+        return late.Exists(one => one.After.CompareTo(end.Order) < 0 && RanBeside(one));
+
+        // A test's clock stands still, so there the order tells which call was made first.
+        bool RanBeside(StepRecord one) =>
+            end.StartedAt < (one.EndedAt ?? one.StartedAt)
+            || (end.StartedAt == one.StartedAt && end.After.CompareTo(one.After) < 0);
+    }
+
     private void Deliver(StepCall call, StepRecord? entry)
     {
         object? value;
@@ -190,7 +217,8 @@ internal sealed class StepCalls(StepEntries entries)
         }
         catch (UnreadableJobException unreadable) when (call.Kind == JobStepKind.Signal)
         {
-            unreadable.Signal = entries.All.Exists(one => one.After.CompareTo(entry!.Order) >= 0) ? null : call.Name;
+            // An entry that this run has not asked for shows that an earlier run has gone further.
+            unreadable.Signal = entries.All.Where(IsRecordedCall).Any(one => Find(one) is null) ? null : call.Name;
             throw;
         }
 
@@ -200,14 +228,21 @@ internal sealed class StepCalls(StepEntries entries)
             : null;
         if (failure is not null)
         {
-            unthrown.Add(failure);
+            failures.Add((entry!.Order, failure));
         }
 
         call.End(value, failure);
     }
 
-    /// <summary>Whether the handler has awaited a failure since the last call. Only that gives it a stack trace.</summary>
-    public bool HasThrown() => unthrown.RemoveAll(failure => failure.StackTrace is not null) > 0;
+    /// <summary>Whether the handler has awaited this failure, or one beside it. Only that gives an exception a stack trace.</summary>
+    public bool HasThrown(StepRecord failed)
+    {
+        StepOrder called = Find(failed)!.After;
+        return Enumerable
+            .Reverse(failures)
+            .TakeWhile(one => one.Order.CompareTo(called) > 0)
+            .Any(one => one.Failure.StackTrace is not null);
+    }
 
     /// <summary>Lets the call go on that ends the job. Its write counts as work.</summary>
     public void GrantEnding()

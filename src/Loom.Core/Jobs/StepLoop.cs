@@ -125,12 +125,12 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
 
         if (
             entry is { Kind: JobStepKind.Signal, State: JobState.Dead }
-            && !calls.HasThrown()
             && before != (calls.Count, handler.IsCompletedSuccessfully)
+            && !calls.HasThrown(entry)
         )
         {
             run.HaltForMistake(
-                $"The wait for the {entry.Subject} has timed out, and the handler has gone on without awaiting it. Await the winner of Task.WhenAny."
+                $"The wait for the {entry.Subject} has timed out, and the handler has gone on without awaiting it. Await the winner of Task.WhenAny, and catch StepFailedException to go on."
             );
         }
 

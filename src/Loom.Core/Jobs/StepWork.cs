@@ -54,9 +54,8 @@ internal sealed class StepWork(HandlerRun run)
         StepRecord fresh = call.NewEntry(now) with { ModRevision = entry?.ModRevision ?? 0 };
         Func<Task>? next = call.Kind switch
         {
-            JobStepKind.Step when isNew || entry!.Round < held.Record.Round => () =>
-                Task.Run(() => StepAsync(call, fresh)),
-            JobStepKind.Step when isDue => () => Task.Run(() => StepAsync(call, entry)),
+            JobStepKind.Step when isNew || entry!.Round < held.Record.Round => () => StepAsync(call, fresh),
+            JobStepKind.Step when isDue => () => StepAsync(call, entry),
             JobStepKind.Child when isNew && call.Child.Job.Record.OrderKey is not null => () =>
                 lastOrdered = InOrderAsync(),
             JobStepKind.Child when isNew => () => CallAsync(call, fresh, entry),
@@ -86,7 +85,10 @@ internal sealed class StepWork(HandlerRun run)
         }
     }
 
-    /// <summary>One attempt of an undo.</summary>
+    /// <summary>
+    /// One attempt of an undo. A step whose end was never recorded may have done its work, and its undo needs its result.
+    /// So the attempt is then one of the step itself.
+    /// </summary>
     /// <param name="entry">The step.</param>
     /// <param name="call">Null: the handler has not come to this step.</param>
     /// <param name="unknown">The failure if the handler has no such undo.</param>
@@ -100,13 +102,35 @@ internal sealed class StepWork(HandlerRun run)
             DueAt = null,
         };
         entry = begun with { UndoAttempts = begun.UndoAttempts + 1 };
-        object? result = call?.Read(entry.Result);
+        bool isDone = entry.State == JobState.Done;
+        object? result = isDone ? call?.Read(entry.Result) : null;
         return AttemptAsync(
-            new Attempt(run, entry.Name, IsUndo: true) { Begun = begun },
+            new Attempt(run, entry.Name, IsUndo: isDone)
+            {
+                Begun = begun,
+                Timeout = call?.Options.Timeout ?? (isDone ? null : held.Worker.Options.DrainTimeout + ShownAfter),
+            },
             call,
             async token =>
             {
-                await (call?.Undo ?? throw unknown)(result, token).ConfigureAwait(false);
+                Func<object?, CancellationToken, Task> undo = call?.Undo ?? throw unknown;
+                if (!isDone)
+                {
+                    Func<byte[]> value = await call.Run!(token).ConfigureAwait(false);
+                    return () =>
+                        Ended(
+                            call,
+                            begun with
+                            {
+                                Result = value(),
+                                Undo = JobUndoState.Possible,
+                                UndoAttempts = 0,
+                            },
+                            null
+                        );
+                }
+
+                await undo(result, token).ConfigureAwait(false);
                 return () => entry with { Undo = JobUndoState.Done, UndoneAt = Now };
             },
             entry.UndoAttempts,
@@ -119,17 +143,6 @@ internal sealed class StepWork(HandlerRun run)
                     Error = error,
                 }
         );
-    }
-
-    /// <summary>
-    /// Runs a step again whose end was never recorded. It may have done its work, and only its result lets its undo run.
-    /// It gets the time that a running step gets after a cancel.
-    /// </summary>
-    public Task SettleAsync(StepCall call, StepRecord entry)
-    {
-        TimeSpan drain = held.Worker.Options.DrainTimeout + ShownAfter;
-        call.Options = call.Options with { Timeout = call.Options.Timeout < drain ? call.Options.Timeout : drain };
-        return GuardAsync(call, () => StepAsync(call, entry));
     }
 
     private async Task GuardAsync(StepCall call, Func<Task> work)
@@ -192,7 +205,7 @@ internal sealed class StepWork(HandlerRun run)
             Undo = JobUndoState.None,
         };
         bool isRecorded = await AttemptAsync(
-                new Attempt(run, call.Name, IsUndo: false) { Begun = begun },
+                new Attempt(run, call.Name, IsUndo: false) { Begun = begun, Timeout = call.Options.Timeout },
                 call,
                 async token =>
                 {
@@ -226,7 +239,11 @@ internal sealed class StepWork(HandlerRun run)
         bool hasReturned = false;
         try
         {
-            Func<StepRecord> record = await ShowIfSlowAsync(attempt, CallUserAsync(attempt, call, function))
+            // On another thread, because the function may block.
+            Func<StepRecord> record = await ShowIfSlowAsync(
+                    attempt,
+                    Task.Run(() => CallUserAsync(attempt, call, function))
+                )
                 .ConfigureAwait(false);
             hasReturned = true;
             done = record();
@@ -239,16 +256,19 @@ internal sealed class StepWork(HandlerRun run)
         }
         catch (Exception refusal)
             when (hasReturned
-                && !attempt.IsUndo
                 && (done is null || refusal is LoomException)
                 && JobValues.WhyNotStored(refusal) is { } why
             )
         {
             // A mistake, which no further attempt mends. The step has done its work, so an undo must not pass it.
+            string error = JobRecord.Cut($"Its result {why}");
             await journal
-                .WriteAsync(attempt.Begun with { Error = JobRecord.Cut($"Its result {why}") })
+                .WriteAsync(held.Record.EndsAs is null ? attempt.Begun with { Error = error } : failed(error, null))
                 .ConfigureAwait(false);
-            throw;
+            if (held.Record.EndsAs is null)
+            {
+                throw;
+            }
         }
         catch (Exception exception) when (!hasReturned || (done is not null && attempt.Commit is not null))
         {
@@ -313,7 +333,7 @@ internal sealed class StepWork(HandlerRun run)
         }
 
         Current.Value = attempt;
-        if (call?.Options.Timeout is not { } limit)
+        if (attempt.Timeout is not { } limit)
         {
             return await function(held.Token).ConfigureAwait(false);
         }
@@ -337,6 +357,8 @@ internal sealed class StepWork(HandlerRun run)
 
         /// <summary>Its entry while it runs.</summary>
         public required StepRecord Begun { get; init; }
+
+        public required TimeSpan? Timeout { get; init; }
 
         public Func<TransactionBuilder, Task>? Commit { get; private set; }
 

@@ -107,10 +107,7 @@ internal static class Timetable
             CultureInfo.InvariantCulture,
             $"{schedule.Name}@{schedule.Next.UtcDateTime:yyyy-MM-ddTHH:mm:ss}Z"
         );
-
-        // After a restore, this time fires again. Its job must have the same idempotency key.
-        long nonce = BitConverter.ToInt64(SHA256.HashData(keys.Ready[id]));
-        JobRecord job = schedule.Options.ForJobs().ToRecord(schedule.Next) with { Trace = null, Nonce = nonce };
+        JobRecord job = schedule.Options.ForJobs().ToRecord(schedule.Next) with { Trace = null };
         Operation[] fire = [Onward(id), Enqueue(keys, id, job, schedule)];
         if (schedule is { Options.SkipIfRunning: true, LastJob: { } last })
         {

@@ -18,6 +18,7 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
     // Calls without an end: those that a new version has added, or that the job has not passed.
     private readonly List<StepCall> unended = [];
     private int leftOut;
+    private string? skipped;
     private Task? running;
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
@@ -37,7 +38,6 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         {
             await journal.ReadAsync().ConfigureAwait(false);
             await CancelChildrenAsync().ConfigureAwait(false);
-            await SettleStepsAsync().ConfigureAwait(false);
             run.Halt(await UndoAllAsync().ConfigureAwait(false));
         }
 #pragma warning disable CA1031 // The run throws it again.
@@ -50,30 +50,16 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         run.Halt(null, new OperationCanceledException(held.Token));
     }
 
-    private async Task SettleStepsAsync()
-    {
-        foreach (
-            StepRecord entry in journal.Entries.All.FindAll(one =>
-                one is { Kind: JobStepKind.Step, State: JobState.Waiting, AwaitsUndo: true }
-            )
-        )
-        {
-            if (
-                !run.IsHalted
-                && !IsSkipped(entry)
-                && await ReachAsync(entry).ConfigureAwait(false) is { } call
-                && calls.Begin()
-            )
-            {
-                await new StepWork(run).SettleAsync(call, entry).ConfigureAwait(false);
-            }
-        }
-    }
-
     /// <summary>Null: the run was cut short.</summary>
     private async Task<RunEnd?> UndoAllAsync()
     {
-        List<StepRecord> all = [.. journal.Entries.All.OrderByDescending(entry => entry.Order)];
+        // A step whose end was never recorded is the last one.
+        List<StepRecord> all =
+        [
+            .. journal
+                .Entries.All.OrderByDescending(entry => (entry.State == JobState.Waiting, entry.Order))
+                .ThenBy(entry => entry.Name, StringComparer.Ordinal),
+        ];
         if (all.Exists(entry => entry.IsOpenChild))
         {
             return RunEnd.Waiting("its children", null, journal.Entries.Revision);
@@ -81,6 +67,9 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
 
         Queue<StepRecord> due = new(all.Where(entry => entry.AwaitsUndo));
         StepRecord? failed = due.FirstOrDefault(HasFailed);
+
+        // A skip is for the one undo that comes next. Any write of this round shows that it was used.
+        skipped = all.TrueForAll(entry => entry.Round < held.Record.SkipsUndoBefore) ? due.FirstOrDefault()?.Key : null;
         while (failed is null && due.TryPeek(out StepRecord? first))
         {
             StepRecord entry = journal.Entries.Find(first.Key)!;
@@ -102,7 +91,7 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
             {
                 return RunEnd.Waiting($"the undo of the {entry.Subject}", entry.DueAt, journal.Entries.Revision);
             }
-            else if (IsSkipped(entry))
+            else if (entry.Key == skipped)
             {
                 await journal
                     .WriteAsync(
@@ -117,7 +106,9 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
             }
             else
             {
-                StepCall? call = entry.State == JobState.Done ? await ReachAsync(entry).ConfigureAwait(false) : null;
+                // A step must not run with the default of another.
+                StepCall? call = await ReachAsync(entry).ConfigureAwait(false);
+                call = entry.State == JobState.Done || leftOut == 0 ? call : null;
                 await new StepWork(run).UndoAsync(entry, call, Unknown(entry, call)).ConfigureAwait(false);
             }
         }
@@ -163,9 +154,6 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
 
     private bool HasFailed(StepRecord entry) => entry.Undo == JobUndoState.Failed && entry.Round == held.Record.Round;
 
-    private bool IsSkipped(StepRecord entry) =>
-        entry.Undo == JobUndoState.Failed && entry.Round < held.Record.SkipsUndoBefore;
-
     private Task UndoChildAsync(StepRecord entry) =>
         journal.EnqueueAsync(
             entry with
@@ -176,7 +164,7 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
             {
                 EndsAs = JobState.Cancelled,
                 OrderKey = null,
-                SkipsUndoBefore = IsSkipped(entry) ? entry.ChildRound + 1 : 0,
+                SkipsUndoBefore = entry.Key == skipped ? entry.ChildRound + 1 : 0,
             },
             []
         );
@@ -242,7 +230,7 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
                 return call;
             }
 
-            if (calls.TryDeliver(out _) || TryLeaveOut(wanted, wasQuiet))
+            if (calls.TryDeliver(out _) || (wasQuiet && TryLeaveOut(wanted)))
             {
                 continue;
             }
@@ -261,7 +249,7 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             held.Token.ThrowIfCancellationRequested();
             wasQuiet |= !changed.IsCompleted;
-            if (!changed.IsCompleted && !calls.StopAwaitingCalls() && !TryLeaveOut(wanted, wasQuiet))
+            if (!changed.IsCompleted && !calls.StopAwaitingCalls() && !TryLeaveOut(wanted))
             {
                 return null;
             }
@@ -270,15 +258,13 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
 
     /// <summary>
     /// A call that a new version has added may stand before the wanted step. One that came after that step's end does not.
-    /// A call with an entry may also be one beside it, so the other branches get their time first.
+    /// It may also be a call beside it, so the other branches get their time first.
     /// </summary>
-    private bool TryLeaveOut(StepRecord wanted, bool wasQuiet)
+    private bool TryLeaveOut(StepRecord wanted)
     {
         int place = unended.FindIndex(call =>
             call.After.CompareTo(wanted.Order) < 0
-            && (
-                journal.Entries.Find(call.Key) is not { } entry || (wasQuiet && entry.After.CompareTo(wanted.Order) < 0)
-            )
+            && (journal.Entries.Find(call.Key)?.After ?? default).CompareTo(wanted.Order) < 0
         );
         if (place < 0 || leftOut++ >= MostLeftOut)
         {
@@ -303,11 +289,19 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         }
     }
 
-    private InvalidOperationException Unknown(StepRecord entry, StepCall? call)
+    private Exception Unknown(StepRecord entry, StepCall? call)
     {
+        if (entry.State != JobState.Done && leftOut > 0)
+        {
+            return new FailedByStepException(
+                $"The {entry.Subject} may have done its work, and this version cannot run it again for its result. Check what it has done.",
+                retries: false
+            );
+        }
+
         Exception? thrown = running?.Exception?.InnerException;
         string defaults = leftOut > 0 ? "Calls that the job has not finished gave their defaults. " : "";
-        return new(
+        return new InvalidOperationException(
             call is not null
                 ? $"The {entry.Subject} has no undo in this version. Deploy a version that has it."
                 : $"The handler has not come to the {entry.Subject}, so its undo is unknown. "

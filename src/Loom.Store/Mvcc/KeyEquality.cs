@@ -12,9 +12,9 @@ internal sealed class KeyEquality
 {
     public static readonly KeyEquality Instance = new();
 
+#pragma warning disable RS0030 // No outcome depends on the seed. System.IO.Hashing does no I/O; its namespace only says so.
     private static readonly long Seed = HashCode.Combine(0);
 
-#pragma warning disable RS0030 // System.IO.Hashing does no I/O; its namespace only says so.
     public static ulong Hash(ReadOnlySpan<byte> key) => XxHash3.HashToUInt64(key, Seed);
 #pragma warning restore RS0030
 

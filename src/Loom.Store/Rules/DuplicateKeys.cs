@@ -61,9 +61,9 @@ internal sealed class DuplicateKeys
 
     private static bool TryHash(IReadOnlyList<Operation> operations, List<ulong> hashes)
     {
-        for (int i = 0; i < operations.Count; i++)
+        foreach (Operation operation in operations.Each())
         {
-            switch (operations[i])
+            switch (operation)
             {
                 case PutOperation put:
                     hashes.Add(KeyEquality.Hash(put.Key.Span));
@@ -75,8 +75,10 @@ internal sealed class DuplicateKeys
                     when TryHash(inner.Success, hashes) && TryHash(inner.Failure, hashes):
                 case RangeOperation or ConflictOperation:
                     break;
-                default:
+                case DeleteOperation or NestedOperation:
                     return false;
+                default:
+                    throw new ArgumentOutOfRangeException(nameof(operations));
             }
         }
 

@@ -162,8 +162,9 @@ internal static class TransactionRule
         results = wantsResult && operations.Count > 0 ? new OperationResult[operations.Count] : [];
         for (int i = 0; i < operations.Count; i++)
         {
-            OperationResult? result = null;
-            switch (operations[i])
+            OperationResult? result;
+            Operation operation = operations[i];
+            switch (operation)
             {
                 case PutOperation put:
                     if (!PutRule.TryStage(put, writes!, wantsResult, out PutResult? response))

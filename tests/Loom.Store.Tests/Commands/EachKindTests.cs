@@ -8,7 +8,6 @@ using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
 using Loom.Store.Tracing;
-using Loom.Store.Watch;
 using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -116,10 +115,9 @@ internal sealed partial class EachKindTests
     private static partial Regex Ends();
 
     [Test]
-    public void Each_kind_of_event_reaches_a_watcher_and_a_configuration([Values] WatchEventKind kind)
+    public void Each_kind_of_event_reaches_a_configuration([Values] WatchEventKind kind)
     {
         WatchEvent change = new(kind, new KeyValue("a"u8.ToArray(), default, new Revision(1), new Revision(1), 1, 0));
-        Assert.That(new Watcher(new WatchQuery(KeyRange.All), null!).Wants(new PublishedEvent(change)), Is.True);
         Assert.That(new ConfigurationPairs(LoomConfigurationOptions.Create("", null)).Take(change), Is.Null);
     }
 

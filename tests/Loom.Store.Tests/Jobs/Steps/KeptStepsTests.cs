@@ -83,7 +83,7 @@ public sealed class KeptStepsTests
     }
 
     [Test]
-    public async Task A_step_that_has_lost_its_worker_runs_again_for_its_undo()
+    public async Task A_step_that_has_lost_its_worker_runs_again_for_its_undo([Values] bool blocks)
     {
         await using StepQueue queue = new();
         List<string> keys = [];
@@ -95,7 +95,14 @@ public sealed class KeptStepsTests
                 ct =>
                 {
                     keys.Add(job.IdempotencyKey);
-                    return Task.Delay(keys.Count == 1 ? Timeout.Infinite : 0, ct);
+                    return keys.Count switch
+                    {
+                        1 => blocks && ct.WaitHandle.WaitOne()
+                            ? Task.FromCanceled(ct)
+                            : Task.Delay(Timeout.Infinite, ct),
+                        2 => throw new IOException("busy"),
+                        _ => Task.CompletedTask,
+                    };
                 },
                 _ => queue.Note("undo vm")
             );
@@ -115,7 +122,102 @@ public sealed class KeptStepsTests
 
         Assert.That((await queue.RunAsync(FromMinutes(1))).State, Is.EqualTo(JobState.Cancelled));
         Assert.That(queue.Notes, Is.EqualTo("network, undo vm, undo network"));
-        Assert.That(keys, Is.EqualTo([keys[0], keys[0]]));
+        Assert.That(keys, Is.EqualTo([keys[0], keys[0], keys[0]]));
+    }
+
+    [TestCase(false)]
+    [TestCase(true, Category = Tier.Slow)]
+    public async Task A_step_that_cannot_run_again_for_its_undo_is_skipped(bool addsStep)
+    {
+        await using StepQueue queue = new();
+        bool isNew = false;
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "network");
+            int size = isNew ? await job.StepAsync("size", _ => Task.FromResult(3)) : 3;
+            await job.StepAsync(
+                "vm",
+                _ => queue.Note($"vm {size}").ContinueWith(_ => new byte[3 << 20], TaskScheduler.Default),
+                (_, _) => queue.Note("undo vm")
+            );
+        };
+        await queue.BeginAsync();
+        isNew = addsStep;
+        await queue.Jobs.CancelAsync(Id);
+        await queue.EndAsync();
+
+        Assert.That(await queue.Jobs.SkipUndoAsync(Id));
+
+        Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(JobState.Cancelled));
+        Assert.That(
+            queue.Notes,
+            Is.EqualTo(addsStep ? "network, vm 3, undo network" : "network, vm 3, vm 3, undo network")
+        );
+    }
+
+    [Test]
+    public async Task A_skip_is_only_for_the_undo_that_the_error_names()
+    {
+        await using StepQueue queue = new(
+            async (job, _) =>
+            {
+                await Task.WhenAll(job.CallAsync("a", 1, Of("vm")), job.CallAsync("b", 1, Of("vm")));
+                await job.SleepAsync("pause", FromDays(1));
+            }
+        );
+        queue["vm"] = (job, _) => job.StepAsync("vm", _ => Task.CompletedTask, _ => throw new IOException("locked"));
+        await queue.BeginAsync(new() { MaxAttempts = 1 });
+        await queue.Jobs.CancelAsync(Id);
+        List<bool> namesA = [];
+
+        while (await queue.RunAsync() is { State: JobState.Dead } dead && namesA.Count < 3)
+        {
+            namesA.Add(dead.Error!.Contains("child 'a'", StringComparison.Ordinal));
+            await queue.Jobs.SkipUndoAsync(Id);
+        }
+
+        Assert.That(namesA, Is.EquivalentTo([true, false]));
+    }
+
+    [Test]
+    public async Task An_undo_gives_no_default_to_a_branch_that_the_job_has_not_passed()
+    {
+        await using StepQueue queue = new();
+        TaskCompletionSource runs = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource ends = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        queue["main"] = async (job, ct) =>
+        {
+            await Task.WhenAll(ApproveAsync(), BuildAsync());
+
+            async Task ApproveAsync()
+            {
+                await job.StepAsync("ask", _ => ends.Task);
+                await queue.Note($"approved: {await job.WaitForSignalAsync<string>("approve", FromDays(1))}");
+            }
+
+            async Task BuildAsync()
+            {
+                await Task.Delay(30, ct);
+                await job.StepAsync(
+                    "vm",
+                    _ =>
+                        Task.FromResult(runs.TrySetResult())
+                            .ContinueWith(_ => ends.Task, TaskScheduler.Default)
+                            .Unwrap(),
+                    _ => queue.Note("undo vm")
+                );
+            }
+        };
+        queue.Start(options => options.DrainTimeout = Wait.Timeout);
+        await queue.EnqueueAsync();
+        await runs.Task.WaitAsync(Wait.Timeout);
+
+        await queue.Jobs.CancelAsync(Id);
+        await Wait.UntilAsync(async () => (await queue.InfoAsync()).EndsAs is not null);
+        ends.SetResult();
+
+        await queue.EndAsync();
+        Assert.That(queue.Notes, Is.EqualTo("undo vm"));
     }
 
     [Test]
@@ -146,7 +248,7 @@ public sealed class KeptStepsTests
         );
     }
 
-    [TestCase("branch")]
+    [TestCase("branch", Category = Tier.Slow)]
     [TestCase("failure", Category = Tier.Slow)]
     [TestCase("wait", Category = Tier.Slow)]
     public async Task An_undo_passes_what_a_new_version_has_added_before_its_step(string added)
@@ -163,7 +265,7 @@ public sealed class KeptStepsTests
             {
                 await (
                     !isNew ? Task.CompletedTask
-                    : added == "failure" ? job.StepAsync("check", _ => job.FailAsync("no", retry: false).AsTask())
+                    : added == "failure" ? job.StepAsync("check", ct => job.FailAsync("no", retry: false, ct).AsTask())
                     : job.SleepAsync("new", FromDays(9))
                 );
                 await (isNew ? queue.Step(job, "newer") : Task.CompletedTask);
@@ -188,7 +290,7 @@ public sealed class KeptStepsTests
     }
 
     [Test]
-    public async Task A_child_and_the_job_of_a_schedule_have_the_same_idempotency_key_in_a_copy_of_the_store()
+    public async Task A_child_has_the_same_idempotency_key_in_a_copy_of_the_store()
     {
         string[] notes = new string[2];
         IReadOnlyList<KeyValue> backup = [];
@@ -199,7 +301,6 @@ public sealed class KeptStepsTests
             if (copy == 0)
             {
                 await queue.EnqueueAsync();
-                await queue.Jobs.ScheduleAsync("s", "@hourly", 1, new() { Kind = "vm" });
                 backup = queue.Test.Store.Range(KeyRange.All).Pairs;
             }
 
@@ -213,7 +314,7 @@ public sealed class KeptStepsTests
             notes[copy] = queue.Notes;
         }
 
-        Assert.That(notes[1], Is.EqualTo(notes[0]).And.Contain(", "));
+        Assert.That(notes[1], Is.EqualTo(notes[0]).And.Length.EqualTo(32));
     }
 
     [Test]

@@ -1,14 +1,14 @@
 namespace Loom.Store.Tests.Jobs.Steps;
 
 /// <summary>A part of a handler that a seed has drawn.</summary>
-/// <param name="Kind">step, flaky, fails, sleep, signal, child, row or fork.</param>
+/// <param name="Kind">step, flaky, fails, sleep, signal, timeout, child, row or fork.</param>
 /// <param name="Name">Unique in the whole handler.</param>
 /// <param name="Job">The id of the job that runs it.</param>
 /// <param name="Parts">Of a child or a row, in order. Of a fork, side by side.</param>
 /// <param name="IsSpecial">A step has an undo, or a child may fail.</param>
 internal sealed record RandomHandler(string Kind, string Name, string Job, RandomHandler[] Parts, bool IsSpecial)
 {
-    private static readonly string[] Leaves = ["step", "step", "step", "step", "flaky", "sleep", "signal"];
+    private static readonly string[] Leaves = ["step", "step", "step", "step", "flaky", "sleep", "signal", "timeout"];
     private static readonly string[] Inner = ["child", "child", "row", "fork", "fork"];
 
     public IEnumerable<RandomHandler> All => Parts.SelectMany(part => part.All).Prepend(this);

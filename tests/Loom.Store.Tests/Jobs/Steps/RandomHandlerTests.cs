@@ -185,6 +185,16 @@ public sealed class RandomHandlerTests
                     return "";
                 case "signal":
                     return await job.WaitForSignalAsync<string>(part.Name, FromDays(1));
+                case "timeout":
+                    try
+                    {
+                        return await job.WaitForSignalAsync<string>(part.Name, FromSeconds(15));
+                    }
+                    catch (StepFailedException)
+                    {
+                        return "no signal came;";
+                    }
+
                 case "child":
                     try
                     {

@@ -103,6 +103,31 @@ public sealed class StepTests
     }
 
     [Test]
+    public async Task A_race_keeps_its_winner_although_the_handler_asks_for_the_winner_late([Values] bool isEarly)
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            Task limit = job.SleepAsync("limit", FromDays(1));
+            await Task.Delay(20, ct);
+            Task approval = job.WaitForSignalAsync<bool>("approve", FromDays(9));
+            await queue.Step(job, await Task.WhenAny(approval, limit) == approval ? "ship" : "refund");
+            await job.SleepAsync("close", FromDays(2));
+        };
+        await queue.EnqueueAsync();
+        await (isEarly ? queue.Jobs.SignalAsync(StepQueue.Id, "approve", true) : default);
+        queue.Start();
+        await Wait.UntilAsync(async () => (await queue.Jobs.ListStepsAsync(StepQueue.Id)).Count >= 2);
+        await queue.Jobs.SignalAsync(StepQueue.Id, "approve", true);
+        await queue.RunAsync(FromSeconds(1));
+        await Wait.UntilAsync(async () => (await queue.RunAsync()).WaitsFor?.Contains("close") == true);
+
+        await Wait.UntilAsync(async () => (await queue.RunAsync(FromDays(1))).EndedAt is not null);
+
+        Assert.That(queue.Notes, Is.EqualTo("ship"));
+    }
+
+    [Test]
     public async Task A_handler_that_passes_over_a_recorded_step_is_logged([Values] bool isRandom)
     {
         await using StepQueue queue = new();

@@ -214,6 +214,7 @@ public sealed class UndoTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_version_with_a_new_step_in_front_undoes_an_old_job_and_runs_nothing()
     {
         await using StepQueue queue = new();

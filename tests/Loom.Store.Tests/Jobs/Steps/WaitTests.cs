@@ -59,6 +59,7 @@ public sealed class WaitTests
         queue["main"] = async (job, _) =>
         {
             await queue.Step(job, "charge");
+            await CatchAsync(job.WaitForSignalAsync<bool>("earlier", Zero));
             Task winner = await Task.WhenAny(
                 job.WaitForSignalAsync<bool>("approve", FromDays(1)),
                 job.WaitForSignalAsync<bool>("withdraw", FromDays(1))
@@ -111,6 +112,41 @@ public sealed class WaitTests
             ((await queue.EndAsync()).Info.State, queue.Notes),
             Is.EqualTo((JobState.Cancelled, "network, undo network"))
         );
+    }
+
+    [Test]
+    public async Task A_handler_goes_on_after_it_has_caught_the_first_of_two_timeouts()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            await CatchAsync(
+                Task.WhenAll(AwaitApprovalAsync(job, ct), job.WaitForSignalAsync<bool>("second", FromDays(4)))
+            );
+            await queue.Step(job, "escalate");
+        };
+
+        Assert.That((await queue.BeginAsync(advance: FromDays(4))).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task An_early_signal_that_cannot_be_read_is_replaced()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            await queue.Step(job, "a");
+            await queue.Step(job, "b");
+            await AwaitApprovalAsync(job, ct);
+        };
+        await queue.EnqueueAsync();
+        await queue.Jobs.SignalAsync(Id, "approve", 7);
+        queue.Start();
+        await queue.RunAsync();
+
+        await queue.Jobs.SignalAsync(Id, "approve", "yes");
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("yes"));
     }
 
     [Test]
@@ -347,5 +383,14 @@ public sealed class WaitTests
         LoomException refusal = (await Assert.CatchAsync<LoomException>(async () => await send()))!;
         Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.SignalRefused));
         Assert.That(refusal.Message, Does.Contain(why));
+    }
+
+    private static async Task CatchAsync(Task waits)
+    {
+        try
+        {
+            await waits;
+        }
+        catch (StepFailedException) { }
     }
 }
