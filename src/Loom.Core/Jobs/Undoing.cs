@@ -114,7 +114,9 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         }
 
         // A child that has failed and undone itself leaves the other steps of its parent as they were.
-        bool isUndone = journal.Entries.All.Exists(entry => entry is { State: JobState.Done, Undo: JobUndoState.Done });
+        bool isUndone = journal.Entries.All.Exists(entry =>
+            entry is { Undo: JobUndoState.Done } and ({ State: JobState.Done } or { Kind: JobStepKind.Step })
+        );
         return failed is not null
             ? RunEnd.PutAside(
                 $"The undo of the {failed.Subject} has failed. A retry repeats only the undo. If you undo it by hand, skip it. {failed.Error}",

@@ -156,6 +156,21 @@ public sealed class KeptStepsTests
     }
 
     [Test]
+    public async Task A_job_whose_only_step_was_undone_by_hand_begins_anew()
+    {
+        await using StepQueue queue = new(
+            (job, _) => job.StepAsync("vm", _ => Task.FromResult(new byte[3 << 20]), (_, _) => Task.CompletedTask)
+        );
+        await queue.BeginAsync();
+        await queue.Jobs.CancelAsync(Id);
+        await queue.RunAsync();
+
+        await queue.Jobs.SkipUndoAsync(Id);
+
+        Assert.That((await queue.RunAsync()).IsUndone);
+    }
+
+    [Test]
     public async Task A_skip_is_only_for_the_undo_that_the_error_names()
     {
         await using StepQueue queue = new(
