@@ -36,7 +36,7 @@ internal sealed class CallDifferentialTests
         for (int call = 0; call < calls; call++)
         {
             IMessage request = call == calls - 1 ? new HashKVRequest() : random.Next(revision, compacted);
-            if (Deviates(request, revision, release == EtcdRelease.V34 ? [compacted] : compactions))
+            if (Deviates(request, release == EtcdRelease.V34 ? [compacted] : compactions))
             {
                 continue;
             }
@@ -61,10 +61,10 @@ internal sealed class CallDifferentialTests
 
     /// <summary>
     /// By docs/reference/etcd-compatibility.md: 3.4 refuses HashKV at the compacted revision. At the revision of a recent
-    /// compaction, 3.5 returns the hash that it took before that compaction. Revision 0 means the current one.
+    /// compaction, 3.5 returns the hash that it took before that compaction. It also does so for revision 0.
     /// </summary>
-    private static bool Deviates(IMessage request, long revision, HashSet<long> compactions) =>
-        request is HashKVRequest hash && compactions.Contains(hash.Revision > 0 ? hash.Revision : revision);
+    private static bool Deviates(IMessage request, HashSet<long> compactions) =>
+        request is HashKVRequest hash && compactions.Contains(hash.Revision);
 
     private static int Number(string variable, int otherwise) =>
         int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out int given)
