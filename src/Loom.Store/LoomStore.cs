@@ -127,9 +127,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
             {
                 Revision = status.Revision,
                 Epoch = status.Epoch,
-                ClusterTime = TimeSpan.FromTicks(
-                    Math.Max(raft.LogTime, raft.ClusterTime) / TimeSpan.NanosecondsPerTick
-                ),
+                ClusterTime = TimeSpan.FromTicks(Replica.LogTime / TimeSpan.NanosecondsPerTick),
                 MemberName = self?.Name,
                 Datacenter = self?.Datacenter ?? raft.ObserverDatacenter ?? "",
                 HasQuorum = Readiness.QuorumRefusal(raft) is null,

@@ -313,7 +313,10 @@ internal sealed class HeldJob : IAsyncDisposable
                 }
             }
             catch (LoomException refusal)
-                when (refusal.Code == LoomErrorCode.LeaseNotFound && keeper != 0 && ++lostKeepers < 3)
+                when (refusal.Code == LoomErrorCode.LeaseNotFound
+                    && keeper != 0
+                    && ++lostKeepers < SharedLeases.MaxTries
+                )
             {
                 SharedLeases.Forget(Store, keeper);
             }

@@ -215,7 +215,7 @@ public sealed partial class JobClaim
             typeof(T) == typeof(NoResult)
                 ? null
                 : JobValues.ReadRequired<T>(
-                    $"The value of the {call.NewEntry(default).Subject}",
+                    $"The value of the {StepRecord.SubjectOf(call.Kind, call.Name)}",
                     bytes,
                     Held.Store.JsonOptions
                 );

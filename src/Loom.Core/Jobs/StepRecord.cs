@@ -70,7 +70,9 @@ internal sealed record StepRecord
 
     public bool AwaitsUndo => Undo is not (JobUndoState.None or JobUndoState.Done);
 
-    public string Subject => $"{Kind.ToString().ToLowerInvariant()} '{Name}'";
+    public string Subject => SubjectOf(Kind, Name);
+
+    public static string SubjectOf(JobStepKind kind, string name) => $"{kind.ToString().ToLowerInvariant()} '{name}'";
 
     public static string KeyOf(JobStepKind kind, string name) => $"{kind}/{name}";
 

@@ -15,7 +15,8 @@ internal sealed class SharedLeases
     /// <summary>Beyond this the oldest lease is not shared any more. It still ends on time.</summary>
     private const int MaxKnown = 1024;
 
-    private const int MaxTries = 3;
+    /// <summary>How often a write takes a lease, if each turns out to be gone.</summary>
+    public const int MaxTries = 3;
 
     private static readonly PerUser<SharedLeases> OfUsers = new(static () => new SharedLeases());
 
