@@ -110,6 +110,23 @@ internal sealed class WatchHubTests
         Assert.That(recent.TryCopy(3, copies, out _), Is.True);
     }
 
+    [Test]
+    public void An_event_keeps_no_other_change_of_its_revision_in_memory()
+    {
+        static Store.Mvcc.Change Put(int sub, int bytes) =>
+            new(new(2, sub), false, new byte[1], new byte[bytes], 2, 1, 0);
+        KeptRevision revision = new([Put(0, 10), Put(1, 100_000)], long.MaxValue);
+        int at = 0;
+
+        Assert.That(revision.TryNext(ref at, out ReadOnlyMemory<byte> first));
+
+        System.Runtime.InteropServices.MemoryMarshal.TryGetArray(
+            revision.EventOf(first).Plain.Pair.Value,
+            out ArraySegment<byte> kept
+        );
+        Assert.That((kept.Count, kept.Array!.Length < 100), Is.EqualTo((10, true)));
+    }
+
     [TestCase(100, true)]
     [TestCase(100_000, false)]
     public void A_previous_pair_stays_with_the_event_only_where_it_is_small(int length, bool stays)

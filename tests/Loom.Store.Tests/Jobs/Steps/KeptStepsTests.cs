@@ -171,6 +171,42 @@ public sealed class KeptStepsTests
     }
 
     [Test]
+    public async Task A_step_that_returns_a_task_goes_on_when_it_awaits_it()
+    {
+        await using StepQueue queue = new((job, _) => job.StepAsync("price", _ => Task.FromResult(Task.FromResult(7))));
+        Assert.That((await queue.BeginAsync()).Error, Does.Contain("Await it, and give its result"));
+
+        queue["main"] = (job, _) => job.StepAsync("price", _ => Task.FromResult(7));
+        await queue.Jobs.RetryAsync(Id);
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task An_undo_behind_code_that_throws_runs_when_that_code_is_mended()
+    {
+        await using StepQueue queue = new();
+        bool throws = false;
+        queue["main"] = async (job, _) =>
+        {
+            await (throws ? throw new IOException("no settings") : queue.Step(job, "charge"));
+            await job.SleepAsync("pause", FromDays(1));
+        };
+        await queue.BeginAsync(new() { MaxAttempts = 1 });
+        throws = true;
+        await queue.Jobs.CancelAsync(Id);
+        Assert.That((await queue.RunAsync()).Error, Does.Contain("Mend what the handler has thrown: no settings"));
+
+        throws = false;
+        await queue.Jobs.RetryAsync(Id);
+
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "charge, undo charge"))
+        );
+    }
+
+    [Test]
     public async Task A_skip_is_only_for_the_undo_that_the_error_names()
     {
         await using StepQueue queue = new(
