@@ -44,6 +44,9 @@ internal static unsafe partial class NativeCalls
     public static int FAdvise(SafeFileHandle file, long offset, long length, int advice) =>
         IsLinux ? C.posix_fadvise(file, offset, length, advice) : throw Refused("posix_fadvise");
 
+    public static int MAdvise(nint address, nint length, int advice) =>
+        IsLinux ? C.madvise(address, length, advice) : throw Refused("madvise");
+
     public static int FLock(SafeFileHandle file, int operation) =>
         IsLinux ? C.flock(file, operation) : throw Refused("flock");
 
@@ -151,6 +154,9 @@ internal static unsafe partial class NativeCalls
 
         [LibraryImport("libc")]
         public static partial int posix_fadvise(SafeFileHandle file, long offset, long length, int advice);
+
+        [LibraryImport("libc")]
+        public static partial int madvise(nint address, nint length, int advice);
 
         [LibraryImport("libc", SetLastError = true)]
         public static partial int flock(SafeFileHandle file, int operation);

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Loom.Platform;
 using Loom.Platform.Tls;
 using Loom.Raft.Diagnostics;
@@ -54,9 +53,7 @@ public sealed class RaftNode : IRaftNode
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(machine);
-        Span<byte> seed = stackalloc byte[8];
-        RandomNumberGenerator.Fill(seed);
-        return OpenAsync(SettingsFor(options, BitConverter.ToUInt64(seed)), machine, cancellationToken);
+        return OpenAsync(SettingsFor(options, RandomId.Next()), machine, cancellationToken);
     }
 
     /// <summary>For tests: with files, clock and seed of their own.</summary>
@@ -132,8 +129,7 @@ public sealed class RaftNode : IRaftNode
     }
 
     /// <summary>A random id for a new member, for <see cref="MemberStep.Add"/>.</summary>
-    public static MemberId NewMemberId() =>
-        new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1);
+    public static MemberId NewMemberId() => new(RandomId.Next() | 1);
 
     /// <summary>A consistent picture of this replica, cheap to read.</summary>
     public RaftNodeStatus Status => host.Status();

@@ -1,4 +1,4 @@
-using System.Security.Cryptography;
+using Loom.Platform;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
@@ -157,7 +157,7 @@ internal sealed class RaftReplay(
         IStateSnapshot state = applier.Capture()
             ?? throw RaftException.CannotOpen("The log holds no entry, so there is no state.");
         SnapshotManifest manifest = new(
-            BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1,
+            RandomId.Next() | 1,
             ClusterId,
             Member,
             Math.Max(log?.State.HardState.Term ?? 0, AppliedTerm),

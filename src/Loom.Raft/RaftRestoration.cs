@@ -1,4 +1,4 @@
-using System.Security.Cryptography;
+using Loom.Platform;
 using Loom.Raft.Bootstrap;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Log;
@@ -100,14 +100,7 @@ internal sealed class RaftRestoration(
         {
             RequireEmpty(path);
             MemberId member = InitialConfiguration.IdOf(copy.ClusterToken, copy.Name);
-            RestoredFile restored = new(
-                member,
-                BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1,
-                hash,
-                variant,
-                start,
-                list
-            );
+            RestoredFile restored = new(member, RandomId.Next() | 1, hash, variant, start, list);
             restored.Write(Files, path, whole: false);
             MemberIdentity identity = new(
                 member,

@@ -187,51 +187,16 @@ public static partial class LoomBackup
             // An empty store beside which the state is installed: it comes into force when the log that begins behind
             // it is there, which the cluster makes when it forms (S3).
             _ = machine.Open(new StateOrigin(0, restoration.Member, 0, 0));
-            using IStateInstallation installation = machine.BeginInstall(restoration.At, header.Encode());
-            Fill(installation, source, keys, backup, isRaised: bump != 0, read, cancellationToken);
-            installation.Complete();
+            using StateInstallation installation = (StateInstallation)
+                machine.BeginInstall(restoration.At, header.Encode());
+            if (bump != 0)
+            {
+                installation.DropHistory();
+            }
+
+            BackupFile.Install(source, keys, backup, installation, read, cancellationToken);
         }
 
         restoration.Complete();
-    }
-
-    private static void Fill(
-        IStateInstallation installation,
-        BackupSource source,
-        LoomBackupKeys? keys,
-        InspectedBackup backup,
-        bool isRaised,
-        Action<long> read,
-        CancellationToken cancellationToken
-    )
-    {
-        using Stream file = BackupFile.OpenArchive(source, keys, out _);
-        using BackupReader reader = new(file);
-        NewestOnly newest = new(installation);
-        StateIntake intake = new(reader.Header, newest);
-        while (reader.Next() is { } chunk)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            read(reader.Position);
-            if (isRaised)
-            {
-                intake.Take(chunk);
-            }
-            else
-            {
-                installation.Write(chunk);
-            }
-        }
-
-        if (isRaised)
-        {
-            intake.Complete();
-            newest.Complete();
-        }
-
-        if (!reader.Digest.AsSpan().SequenceEqual(backup.Digest))
-        {
-            throw new IOException($"{source.Path} has changed while it was restored");
-        }
     }
 }

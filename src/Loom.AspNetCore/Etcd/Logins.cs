@@ -24,16 +24,18 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
     private static readonly TimeSpan LocalTimeToLive = TimeSpan.FromMinutes(5);
 
     private readonly LogThrottle line = LogThrottle.EveryTenSeconds();
-    private readonly SignedTokens local = new(
-        TokenKey.Of("HS256", RandomNumberGenerator.GetBytes(32), null),
-        LocalTimeToLive
+
+    // Its key loads OpenSSL, and most members never need it.
+    private readonly Lazy<SignedTokens> local = new(() =>
+        new(TokenKey.Of("HS256", RandomNumberGenerator.GetBytes(32), null), LocalTimeToLive)
     );
 
     public static bool IsLocal(string token) => token.StartsWith(LocalPrefix, StringComparison.Ordinal);
 
     /// <summary>Whose token it is. The store gives no rights to one that is not valid.</summary>
     public LoomIdentity Read(string token) =>
-        (IsLocal(token) ? local.Read(token[LocalPrefix.Length..]) : signed?.Read(token)) ?? LoomIdentity.OfToken(token);
+        (IsLocal(token) ? local.Value.Read(token[LocalPrefix.Length..]) : signed?.Read(token))
+        ?? LoomIdentity.OfToken(token);
 
     /// <exception cref="LoomException">The password is wrong, or this member cannot check it.</exception>
     public async Task<AuthToken> LogInAsync(
@@ -98,7 +100,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
                 );
             }
 
-            return new AuthToken(right.Revision, LocalPrefix + local.Issue(request.User, right.AuthRevision));
+            return new AuthToken(right.Revision, LocalPrefix + local.Value.Issue(request.User, right.AuthRevision));
         }
     }
 

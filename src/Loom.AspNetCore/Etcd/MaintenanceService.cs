@@ -11,8 +11,8 @@ namespace Loom.AspNetCore.Etcd;
 internal sealed class MaintenanceService(Callers callers, HeaderSource headers, EtcdLimits limits, EtcdVersion version)
     : Wire.Maintenance.MaintenanceBase
 {
-    /// <summary>As etcd's.</summary>
-    private const int SnapshotBlobBytes = 32 * 1024;
+    /// <summary>Few messages, and none whose bytes are a large object in a .NET client.</summary>
+    private const int SnapshotBlobBytes = 80 * 1024;
 
     /// <summary>Local, like etcd's: a member without a quorum serves it too, and says so among the errors.</summary>
     public override async Task<Wire.StatusResponse> Status(Wire.StatusRequest request, ServerCallContext context)
@@ -164,6 +164,9 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             throwOnEndOfStream: false,
             context.CancellationToken
         );
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(
+            context.CancellationToken
+        );
         while (length > 0)
         {
             // The last message must say so: a client that reads by remaining bytes would end too early, or never.
@@ -179,12 +182,15 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
                 responseStream,
                 new Wire.SnapshotResponse
                 {
-                    Blob = ByteString.CopyFrom(blob, 0, length),
+                    Blob = UnsafeByteOperations.UnsafeWrap(blob.AsMemory(0, length)),
                     RemainingBytes = (ulong)remaining,
                     Version = version.Storage,
                 },
+                timeout,
                 context.CancellationToken
             );
+
+            // The message has been copied into the response, so its buffer is free.
             (blob, next, length) = (next, blob, following);
         }
     }
@@ -196,14 +202,15 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     private async Task SendAsync(
         IServerStreamWriter<Wire.SnapshotResponse> stream,
         Wire.SnapshotResponse message,
+        CancellationTokenSource timeout,
         CancellationToken cancellationToken
     )
     {
-        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(limits.ResponseTimeout);
         try
         {
             await stream.WriteAsync(message, timeout.Token);
+            timeout.CancelAfter(Timeout.Infinite);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -3,8 +3,7 @@ namespace Loom.Raft;
 /// <summary>
 /// A consistent state of the machine, to be read while the machine goes on. Read by one thread at a time. It holds
 /// resources (memory that compaction cannot free): dispose it.
-/// The sequence of chunks is a function of the state alone, so that a reader can go on after any cursor it has seen, in
-/// another connection.
+/// A reader can go on after any cursor that this capture has given, also in another connection.
 /// </summary>
 public interface IStateSnapshot : IDisposable
 {
@@ -22,7 +21,7 @@ public interface IStateSnapshot : IDisposable
 
     /// <summary>
     /// The chunk that follows a cursor; null: the end. An empty cursor stands before the first one. About
-    /// <paramref name="maxBytes"/> at most, but at least one record.
+    /// <paramref name="maxBytes"/> at most, unless one record is larger. The next call may use its memory again.
     /// </summary>
     /// <exception cref="RaftException">Corruption: a record here is damaged; another member must be the
     /// source.</exception>

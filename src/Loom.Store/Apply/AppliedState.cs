@@ -48,9 +48,6 @@ internal sealed class AppliedState
     /// <summary>What the last entry changed.</summary>
     public WriteBatch Batch => staged.Batch;
 
-    /// <summary>What the last entry asked for. Null: its bytes are no command.</summary>
-    public Command? Command { get; private set; }
-
     /// <summary>Sums over the state (S5).</summary>
     public ContentSums Content => content.Sums;
 
@@ -68,16 +65,11 @@ internal sealed class AppliedState
             }
         );
 
-    public ApplyResult Apply(in CommittedEntry entry)
+    /// <param name="entry">What is applied.</param>
+    /// <param name="command">Its command. Null: its bytes are none, and every replica refuses them alike.</param>
+    public ApplyResult Apply(in CommittedEntry entry, Command? command)
     {
-        if (entry.Kind != EntryKind.Command)
-        {
-            throw new InvalidOperationException(
-                $"Entry {entry.Index} has kind {entry.Kind}: it is none of the store's."
-            );
-        }
-
-        Decision decision = Decide(entry);
+        Decision decision = Decide(entry, command);
         hash.Begin();
         Install();
         return new ApplyResult
@@ -113,30 +105,23 @@ internal sealed class AppliedState
         Generation.Import = staged.Import;
     }
 
-    private Decision Decide(in CommittedEntry entry)
+    private Decision Decide(in CommittedEntry entry, Command? command)
     {
-        Command = null;
         Begin(entry);
-        try
+        if (command is null)
         {
-            Command = CommandReader.Decode(entry.Payload);
-        }
-        catch (CommandFormatException exception) when (!exception.IsUnknownVersion)
-        {
-            // Every replica refuses the same bytes alike. An unknown version is another matter: a newer member may
-            // understand it, so this one must stop (decision 0030).
             return Decision.Refuse(LoomErrorCode.InvalidRequest, Revision);
         }
 
         try
         {
-            return StoreMachine.Decide(Command, staged, entry.WantsResult);
+            return StoreMachine.Decide(command, staged, entry.WantsResult);
         }
         catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption && entry.WantsResult)
         {
             // Perhaps only the response needs the damaged record. If the outcome needs it too, this member stops.
             Begin(entry);
-            return StoreMachine.Decide(Command, staged, wantsResult: false) with { Result = damage };
+            return StoreMachine.Decide(command, staged, wantsResult: false) with { Result = damage };
         }
     }
 
@@ -199,13 +184,14 @@ internal sealed class AppliedState
         Span<byte> record = scratch.AsSpan(0, size);
         RecordCodec.Write(change, record);
         Generation.Records.Append(change.At, record);
-        hash.Add(change.At, record);
-        return Install(change, RecordMark.Of(change.At, record));
+        RecordMark mark = RecordMark.Of(change.At, record);
+        hash.Add(mark);
+        return Install(change, mark);
     }
 
     private bool Install(in Change change, in RecordMark mark)
     {
-        IKeyIndex keys = Generation.Index;
+        KeyIndex keys = Generation.Index;
         bool replaces = keys.TryGetNewest(change.Key.Span, out KeyHead old);
         content.Add(change.At, change.IsTombstone, mark, replaces ? old : null);
         if (replaces && !old.IsDeleted && (old.Mark.HasLease || Backlog.HasKey(change.Key.Span)))

@@ -18,14 +18,12 @@ internal sealed class BatchHash
 
     public void Begin() => hash.Reset();
 
-    public void Add(RecordKey at, ReadOnlySpan<byte> record)
+    /// <summary>The mark's hash covers the record and its revision.</summary>
+    public void Add(in RecordMark mark)
     {
-        Span<byte> header = stackalloc byte[16];
-        BinaryPrimitives.WriteInt64LittleEndian(header, at.Main);
-        BinaryPrimitives.WriteInt32LittleEndian(header[8..], at.Sub);
-        BinaryPrimitives.WriteInt32LittleEndian(header[12..], record.Length);
-        hash.Append(header);
-        hash.Append(record);
+        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, mark.Hash);
+        hash.Append(bytes);
     }
 
     /// <param name="batch">Its records were added one by one; the rest of it is added here.</param>

@@ -4,7 +4,7 @@ using Loom.Store.State;
 namespace Loom.Store.Apply;
 
 /// <summary>What the record store may ask about one generation of the state.</summary>
-internal sealed class GenerationOwner(Lock writer, StateGeneration generation, Compaction compaction) : IRecordOwner
+internal sealed class GenerationOwner(FairLock writer, StateGeneration generation, Compaction compaction) : IRecordOwner
 {
     public long NeededBytes => generation.Sizes.InUseBytes;
 
@@ -36,7 +36,7 @@ internal sealed class GenerationOwner(Lock writer, StateGeneration generation, C
 
     public void BetweenBatches(Action step)
     {
-        lock (writer)
+        using (writer.Enter())
         {
             step();
         }
@@ -55,7 +55,7 @@ internal sealed class GenerationOwner(Lock writer, StateGeneration generation, C
 
         public readonly SortedDictionary<RecordKey, byte[]> Found => found;
 
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at)
+        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
         {
             if (wanted.Contains(at))
             {

@@ -23,8 +23,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     // The applier takes it per batch, and the driver of compaction per step. Lease reads, checkpoints, captures and the
     // switch to another state take it too. No thread holds it for more than one of these, and none of these takes longer
     // because the state is larger.
-    private readonly Lock writer = new();
+    private readonly FairLock writer = new();
     private readonly IRecordDirectory directory;
+    private readonly CommandsAhead ahead = new();
     private AppliedState applied;
     private Func<bool>? hasState;
     private volatile StoreHistory history = new();
@@ -35,7 +36,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// <summary>
     /// A machine whose records are opened with it: only then the directory is known to be this node's alone.
     /// </summary>
-    public LoomStateMachine(IKeyIndex index, IRecordDirectory directory, WatchLimits? watchLimits = null)
+    public LoomStateMachine(KeyIndex index, IRecordDirectory directory, WatchLimits? watchLimits = null)
     {
         this.directory = directory;
         applied = new AppliedState(Empty(index, NoRecords.Instance));
@@ -47,10 +48,10 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// A machine over a store that starts empty and keeps nothing. <paramref name="newRecords"/>: a store for a state
     /// that is installed.
     /// </summary>
-    public LoomStateMachine(IKeyIndex index, Func<IRecordStore> openRecords, Func<IRecordStore>? newRecords = null)
+    public LoomStateMachine(KeyIndex index, Func<IRecordStore> openRecords, Func<IRecordStore>? newRecords = null)
         : this(index, new EmptyRecords(openRecords, newRecords ?? openRecords)) { }
 
-    public LoomStateMachine(IKeyIndex index, IRecordStore records)
+    public LoomStateMachine(KeyIndex index, IRecordStore records)
         : this(index, () => records) { }
 
     /// <summary>
@@ -89,7 +90,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         set => Volatile.Write(ref hasState, value);
     }
 
-    public IKeyIndex Index => Current.Index;
+    public KeyIndex Index => Current.Index;
 
     public IRecordStore Records => Current.Records;
 
@@ -118,11 +119,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     public void EndHistoryAtSwitch(string why) => historyEndsFor = why;
 
     /// <summary>Returns when the batch that the applier has in hand is published.</summary>
-    public void AwaitBatch()
-    {
-        writer.Enter();
-        writer.Exit();
-    }
+    public void AwaitBatch() => writer.Enter().Dispose();
 
     /// <summary>
     /// Reads the leases as they are applied and published, under the applier's lock: any thread, and for a time that does
@@ -130,7 +127,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// </summary>
     public T ReadLeases<T>(Func<LeaseTable, long, T> read)
     {
-        lock (writer)
+        using (writer.Enter())
         {
             return read(applied.Leases, applied.Revision);
         }
@@ -168,7 +165,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public void ApplyBatch(ReadOnlySpan<CommittedEntry> entries, Span<ApplyResult> results)
     {
-        lock (writer)
+        using (writer.Enter())
         {
 #if LOOM_MUTATIONS
             if (Raft.Diagnostics.Mutations.On("R3-torn-publish"))
@@ -176,15 +173,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
                 Index.Publish();
             }
 #endif
-            for (int i = 0; i < entries.Length; i++)
+            for (int from = 0; from < entries.Length; from += CommandsAhead.Count)
             {
-                results[i] = applied.Apply(entries[i]);
-                Watches.Recent.Stage(applied.Batch.SetsImport ? [] : applied.Batch.Span);
-                Audit?.Add(entries[i], applied.Command, applied.Batch);
-                foreach (TokenUse use in applied.Batch.Tokens)
-                {
-                    Tokens.Add(use.Digest, use.Token, entries[i].ClusterTime);
-                }
+                ApplySome(entries.Slice(from, Math.Min(CommandsAhead.Count, entries.Length - from)), results[from..]);
             }
 
             Audit?.Write();
@@ -195,9 +186,27 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
     }
 
+    private void ApplySome(ReadOnlySpan<CommittedEntry> entries, Span<ApplyResult> results)
+    {
+        Span<Command?> commands = ahead.Decode(entries, Index);
+        for (int i = 0; i < entries.Length; i++)
+        {
+            results[i] = applied.Apply(entries[i], commands[i]);
+            Watches.Recent.Stage(applied.Batch.SetsImport ? [] : applied.Batch.Span);
+            Audit?.Add(entries[i], commands[i], applied.Batch);
+            foreach (TokenUse use in applied.Batch.Tokens.Each())
+            {
+                Tokens.Add(use.Digest, use.Token, entries[i].ClusterTime);
+            }
+        }
+
+        // They hold the memory of their entries.
+        commands.Clear();
+    }
+
     public void ObserveMembers(long index, long clusterTime, Configuration members)
     {
-        lock (writer)
+        using (writer.Enter())
         {
             Audit?.Add(index, clusterTime, Revision, AuditChange.Of(members), []);
             Audit?.Write();
@@ -257,7 +266,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public bool BeginCheckpoint(StatePosition at, Action<Exception?> completed)
     {
-        lock (writer)
+        using (writer.Enter())
         {
             StateHeader header = applied.Header;
             Audit?.Reach(at.Index);
@@ -276,7 +285,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public IStateSnapshot CaptureSnapshot(StatePosition at)
     {
-        lock (writer)
+        using (writer.Enter())
         {
             StateSnapshot snapshot = new(at, Current, applied.Header, Trimming.GoOnWithout);
             Trimming.WaitFor(snapshot);
@@ -316,11 +325,10 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 #if LOOM_MUTATIONS
         if (Raft.Diagnostics.Mutations.On("S2-newest-only"))
         {
-            byte[]? cursor = null;
-            while (!next.Index.Compact(next.Header.State.Revision, ref cursor, 1000, [])) { }
+            while (!next.Index.Compact(next.Header.State.Revision, 1000, [])) { }
         }
 #endif
-        lock (writer)
+        using (writer.Enter())
         {
             Trimming.EndCaptures("the state that it captured was replaced by a newer one");
             if (historyEndsFor is { } why)
@@ -407,7 +415,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         Watches.Publish(Revision);
     }
 
-    private static InstalledState Empty(IKeyIndex index, IRecordStore records) =>
+    private static InstalledState Empty(KeyIndex index, IRecordStore records) =>
         new(new StateHeader(0, default, MachineState.Initial), index, records, new StateContent(), new LeaseTable());
 
     private bool IsAwaitedIn(StateGeneration state)

@@ -11,7 +11,7 @@ namespace Loom.Store.Apply;
 /// </summary>
 internal sealed class StateTrimming
 {
-    private readonly Lock writer;
+    private readonly FairLock writer;
     private readonly OpenCaptures captures = new();
     private StateGeneration state;
     private Compaction compaction;
@@ -19,7 +19,7 @@ internal sealed class StateTrimming
 
     /// <param name="writer">The applier's lock.</param>
     /// <param name="state">The first state.</param>
-    public StateTrimming(Lock writer, StateGeneration state)
+    public StateTrimming(FairLock writer, StateGeneration state)
     {
         this.writer = writer;
         this.state = state;
@@ -43,7 +43,7 @@ internal sealed class StateTrimming
     /// </summary>
     public bool Step(int budget)
     {
-        lock (writer)
+        using (writer.Enter())
         {
             bool isMore = MayTrim && compaction.Step(budget);
             state.Records.Maintain(owner);
@@ -74,7 +74,7 @@ internal sealed class StateTrimming
     public void GoOnWithout(StateSnapshot capture)
     {
         bool last;
-        lock (writer)
+        using (writer.Enter())
         {
             last = captures.Remove(capture);
         }
@@ -88,7 +88,7 @@ internal sealed class StateTrimming
     /// <summary>What was captured is closed or replaced: its readers are told why. Any thread.</summary>
     public void EndCaptures(string why)
     {
-        lock (writer)
+        using (writer.Enter())
         {
             captures.EndAll(why);
         }

@@ -82,6 +82,35 @@ internal static class BackupFile
         }
     }
 
+    /// <summary>Reads a backup that was inspected once more, and completes an installation with it.</summary>
+    /// <exception cref="RaftException">Corruption: it gives no state, or another one than it names.</exception>
+    /// <exception cref="IOException">It is not the one that was inspected.</exception>
+    public static void Install(
+        BackupSource source,
+        LoomBackupKeys? keys,
+        InspectedBackup backup,
+        IStateInstallation installation,
+        Action<long>? read,
+        CancellationToken cancellationToken
+    )
+    {
+        using Stream archive = OpenArchive(source, keys, out _);
+        using BackupReader reader = new(archive);
+        while (reader.Next() is { } chunk)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            read?.Invoke(reader.Position);
+            installation.Write(chunk);
+        }
+
+        if (!reader.Digest.AsSpan().SequenceEqual(backup.Digest))
+        {
+            throw new IOException($"{source.Path} has changed since it was verified. Try again.");
+        }
+
+        installation.Complete();
+    }
+
     /// <summary>What a backup says of itself at its start. The rest is not read, and not checked.</summary>
     /// <exception cref="RaftException">CannotOpen: the keys do not fit, or a newer version made it. Corruption: the start
     /// is damaged.</exception>

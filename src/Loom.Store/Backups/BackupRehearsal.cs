@@ -18,40 +18,15 @@ internal static class BackupRehearsal
         InspectedBackup backup = BackupFile.Inspect(source, keys, read: null, cancellationToken);
         try
         {
-            InstalledState state = Rebuild(source, keys, backup, cancellationToken);
-            return state.Index.LiveKeys == backup.Header.LiveKeys && state.Content.Sums == backup.Header.Content
-                ? backup.Report
-                : throw RaftException.Corruption(
-                    $"The test restore gave {state.Index.LiveKeys} keys and {state.Content.Sums}. The backup names {backup.Header.LiveKeys} keys and {backup.Header.Content}. Use another backup."
-                );
+            using Nowhere records = new();
+            using StateInstallation installation = new(backup.Description.At, backup.Header, records, static () => { });
+            BackupFile.Install(source, keys, backup, installation, read: null, cancellationToken);
+            return backup.Report;
         }
         catch (RaftException exception)
         {
             throw NodeErrors.OfBackup(source.Path, exception);
         }
-    }
-
-    private static InstalledState Rebuild(
-        BackupSource source,
-        LoomBackupKeys? keys,
-        InspectedBackup backup,
-        CancellationToken cancellationToken
-    )
-    {
-        using Stream archive = BackupFile.OpenArchive(source, keys, out _);
-        using BackupReader reader = new(archive);
-        using Nowhere records = new();
-        using StateInstallation installation = new(reader.Description.At, reader.Header, records, static () => { });
-        while (reader.Next() is { } chunk)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            installation.Write(chunk);
-        }
-
-        installation.Complete();
-        return reader.Digest.AsSpan().SequenceEqual(backup.Digest)
-            ? installation.Take()
-            : throw new IOException($"{source.Path} has changed while it was tested");
     }
 
     private sealed class Nowhere : IRecordInstallation, IRecordStore
@@ -63,11 +38,6 @@ internal static class BackupRehearsal
         public void Append(RecordKey key, ReadOnlySpan<byte> record) { }
 
         public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => throw new NotSupportedException();
-
-        public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results) =>
-            throw new NotSupportedException();
-
-        public void Remove(RecordKey key) { }
 
         public void Complete(StoredState state) { }
 

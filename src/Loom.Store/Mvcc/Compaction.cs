@@ -10,10 +10,10 @@ namespace Loom.Store.Mvcc;
 /// <param name="index">What is trimmed.</param>
 /// <param name="records">What is removed.</param>
 /// <param name="trimmed">A compaction that everything is trimmed for already; -1: none.</param>
-internal sealed class Compaction(IKeyIndex index, IRecordStore records, long trimmed = -1)
+internal sealed class Compaction(KeyIndex index, IRecordStore records, long trimmed = -1)
 {
     private readonly List<RecordKey> removed = [];
-    private byte[]? cursor;
+    private bool isInRound;
     private long newest = trimmed;
     private long round = trimmed;
     private long done = trimmed;
@@ -32,15 +32,15 @@ internal sealed class Compaction(IKeyIndex index, IRecordStore records, long tri
         }
 
         // What a round began with, all keys are trimmed to at its end.
-        round = cursor is null ? newest : round;
+        round = isInRound ? round : newest;
         removed.Clear();
-        bool isRound = index.Compact(newest, ref cursor, budget, removed);
+        isInRound = !index.Compact(newest, budget, removed);
         foreach (RecordKey key in removed)
         {
             records.Remove(key);
         }
 
-        if (isRound)
+        if (!isInRound)
         {
             Volatile.Write(ref done, round);
         }

@@ -1,6 +1,6 @@
 namespace Loom.Store.Mvcc;
 
-/// <summary>Sums of a state that is loaded key by key: from a snapshot, or by a scan of records.</summary>
+/// <summary>Sums of a state that is loaded key by key.</summary>
 internal sealed class ContentLoader
 {
     private readonly List<(long Expiry, RecordMark Mark)> expiring = [];
@@ -9,6 +9,9 @@ internal sealed class ContentLoader
 
     /// <summary>What was added so far.</summary>
     public ContentSums Sums => sums;
+
+    /// <summary>The same, of the value of each live key.</summary>
+    public ContentSums Live { get; private set; }
 
     /// <summary>All versions of one key that the state holds, oldest first.</summary>
     public void Add(ReadOnlySpan<KeyVersion> versions)
@@ -29,6 +32,10 @@ internal sealed class ContentLoader
             else if (next != long.MaxValue)
             {
                 expiring.Add((next, versions[i].Mark));
+            }
+            else
+            {
+                Live = Live.With(versions[i].Mark);
             }
         }
     }

@@ -19,7 +19,7 @@ internal static class HistoryHash
     private const int Page = 256;
 
     public static uint Compute(
-        IKeyIndex index,
+        KeyIndex index,
         IRecordReads records,
         long revision,
         long compactRevision,
@@ -132,7 +132,7 @@ internal static class HistoryHash
         crc = Crc32C.Append(crc, (byte)number);
     }
 
-    private static bool AnyLive(IKeyIndex index, long revision)
+    private static bool AnyLive(KeyIndex index, long revision)
     {
         FirstKey any = new();
         index.Visit(default, default, revision, ref any);
@@ -151,7 +151,7 @@ internal static class HistoryHash
     }
 
     /// <summary>Which versions may count, in pages.</summary>
-    private struct Sorter(IKeyIndex index, long revision, long compactRevision) : IVersionVisitor
+    private struct Sorter(KeyIndex index, long revision, long compactRevision) : IVersionVisitor
     {
         public readonly List<RecordKey> Seen = [];
         public readonly List<RecordKey> Recent = [];
@@ -160,7 +160,7 @@ internal static class HistoryHash
 
         public byte[] LastKey { get; private set; } = [];
 
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at)
+        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
         {
             Seen.Add(at);
             if (at.Main > compactRevision)

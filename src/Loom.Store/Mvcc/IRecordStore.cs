@@ -25,7 +25,20 @@ internal interface IRecordReads
     bool TryRead(RecordKey key, byte[] buffer, out ReadOnlyMemory<byte> record) => TryRead(key, out record);
 
     /// <summary>Reads many, pipelined; results[i] is empty where keys[i] is absent.</summary>
-    void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results);
+    void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results)
+    {
+        for (int i = 0; i < keys.Length; i++)
+        {
+            results[i] = TryRead(keys[i], out ReadOnlyMemory<byte> record) ? record : default;
+        }
+    }
+
+    /// <summary>
+    /// For a reader of many records in the order of their places (<see cref="IRecordStore.PlaceOf"/>). The record may lie in
+    /// <paramref name="window"/>, until the next call. It is also found if it has left that place. Empty: it is absent.
+    /// </summary>
+    ReadOnlyMemory<byte> Read(RecordKey key, long place, RecordWindow window) =>
+        TryRead(key, out ReadOnlyMemory<byte> record) ? record : default;
 }
 
 /// <summary>
@@ -55,6 +68,9 @@ internal interface IRecordStore : IRecordReads, IDisposable
         obstacle = null;
         return true;
     }
+
+    /// <summary>Where a record lies now; never negative. Reading is fastest in the order of these places.</summary>
+    long PlaceOf(RecordKey key) => key.Main;
 
     /// <summary>Bytes held (memory and disk together) for status.</summary>
     long SizeBytes { get; }
@@ -90,6 +106,6 @@ internal interface IRecordStore : IRecordReads, IDisposable
         return true;
     }
 
-    /// <summary>Removes a record that compaction made unreachable. May be lazy.</summary>
-    void Remove(RecordKey key);
+    /// <summary>Removes a record that compaction made unreachable. By default it stays until its space is given back.</summary>
+    void Remove(RecordKey key) { }
 }

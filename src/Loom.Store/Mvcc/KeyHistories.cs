@@ -22,6 +22,15 @@ internal sealed class KeyHistories
 
     public long Bytes => slab.Bytes;
 
+    /// <summary>Asks the processor for the place of the next change.</summary>
+    public void Expect(int history, int count)
+    {
+        if (count is > 0 and < PageLength)
+        {
+            Prefetch.Line(in slab.Get(history, Math.Min(count + 1, ChangeSlab.Capacity(count)))[^1]);
+        }
+    }
+
     public KeyHistory Get(int history, int count)
     {
         if (count <= PageLength)
@@ -217,25 +226,7 @@ internal readonly ref struct KeyHistory(
     }
 
     /// <summary>Position of the last change with main ≤ revision, or -1.</summary>
-    public int NewestAtOrBelow(long revision)
-    {
-        int low = 0,
-            high = length;
-        while (low < high)
-        {
-            int middle = (low + high) >>> 1;
-            if (this[middle].Main <= revision)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-            }
-        }
-
-        return low - 1;
-    }
+    public int NewestAtOrBelow(long revision) => FirstAbove(new(revision, int.MaxValue)) - 1;
 
     /// <summary>Position of the first change above a version, or the length.</summary>
     public int FirstAbove(RecordKey after)

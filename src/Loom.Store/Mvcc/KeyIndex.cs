@@ -1,14 +1,19 @@
-using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// The ordered index: a copy-on-write tree of width 64 over slabs (KeyIndexSlabs.cs). One writer, the applier; readers
-/// from any thread, without locks, each in a tree that never changes.
+/// The index: key → its versions. Keys are ordered as unsigned bytes, a prefix before what it begins. One writer, the
+/// applier; readers from any thread, without locks. A reader first takes the published revision R, then asks at a
+/// revision ≤ R: versions above it are there or not, it never sees them.
+/// Published means <see cref="Publish"/> returned; only then may R be raised (R3: otherwise a walk at R misses a key
+/// that was born at R).
 /// </summary>
 /// <remarks>
-/// The writer builds generation g: nodes of older generations are copied, its own change in place, a changed key gets a
-/// new entry. <see cref="Publish"/> shows g to readers by one write of the root. What g replaced is retired under g and
+/// Each key has one entry, which changes in place (<see cref="EntrySlab"/>). A hash table finds it
+/// (<see cref="KeyTable"/>). A copy-on-write tree of width 64 keeps the order, and changes only when a key is born or dies.
+/// The writer builds generation g: nodes of older generations are copied, its own change in place.
+/// <see cref="Publish"/> shows g to readers by one write of the root. What g replaced is retired under g and
 /// reused when every reader that could have taken an older root has left (<see cref="KeyIndexReaders"/>).
 /// One key through its life, C = compaction at 6 (T = tombstone, the list is oldest first):
 /// <code>
@@ -18,21 +23,29 @@ namespace Loom.Store.Mvcc;
 ///   put@9          head 9            older [2 4 6T]      create 9 version 1
 ///   C              head 9            older [6T]          the tombstone at 6 itself stays: a watch from 6 delivers it; compaction at 7 drops it
 /// </code>
-/// About 90 bytes per key of 24 bytes: entry 56, key 24, place in a leaf 8, and 12 per older change.
+/// About 100 bytes per key of 24 bytes: entry 80, table 13, place in a leaf 7, and 12 per older change.
 /// </remarks>
-internal sealed partial class KeyIndex : IKeyIndex
+internal sealed partial class KeyIndex
 {
     private readonly EntrySlab entries = new();
-    private readonly KeySlab keys = new();
+    private readonly KeyTable table;
     private readonly KeyHistories histories = new();
     private readonly KeyIndexReaders readers = new();
     private KeyRoot root = new(new KeyLeaf(0), 1, 0);
 
+    /// <param name="expectedKeys">How many keys will probably come. More cost time only.</param>
+    public KeyIndex(long expectedKeys = 0) => table = new(entries, expectedKeys);
+
+    /// <summary>Any thread: keys that are live now.</summary>
     public long LiveKeys => Volatile.Read(ref root).Live;
 
-    /// <summary>Bytes of the slabs, free blocks included; nodes (about 8 per key) are not.</summary>
-    public long SlabBytes => entries.Bytes + keys.Bytes + histories.Bytes;
+    /// <summary>Bytes of the slabs, free blocks included; the nodes and the table are not.</summary>
+    public long SlabBytes => entries.Bytes + histories.Bytes;
 
+    /// <summary>
+    /// Any thread: the record of the version that is live at a revision (newest ≤ <paramref name="revision"/>; false
+    /// when none or a tombstone).
+    /// </summary>
     public bool TryFind(ReadOnlySpan<byte> key, long revision, out RecordKey at)
     {
         bool found = TryFindHead(key, revision, out KeyHead head);
@@ -40,17 +53,16 @@ internal sealed partial class KeyIndex : IKeyIndex
         return found;
     }
 
+    /// <summary>
+    /// Any thread: as <see cref="TryFind"/>, with what the index knows of that version beside its place.
+    /// </summary>
     public bool TryFindHead(ReadOnlySpan<byte> key, long revision, out KeyHead head)
     {
-        if (revision == long.MaxValue)
-        {
-            return TryFind(top, key, revision, out head);
-        }
-
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
         try
         {
-            return TryFind(Volatile.Read(ref root).Top, key, revision, out head);
+            head = default;
+            return table.Find(key) is not EntrySlab.None and int entry && TryLiveAt(entry, revision, out head);
         }
         finally
         {
@@ -58,6 +70,12 @@ internal sealed partial class KeyIndex : IKeyIndex
         }
     }
 
+    /// <summary>
+    /// Any thread: the live keys in [start, end) at a revision, in order; an empty <paramref name="end"/> = no upper
+    /// bound. The writer uses it with long.MaxValue and sees unpublished versions.
+    /// A visitor must not wait or read from a disk: what the writer frees is not reused meanwhile. Collect a page of
+    /// keys, then read their records.
+    /// </summary>
     public void Visit<TVisitor>(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision, ref TVisitor visitor)
         where TVisitor : struct, IKeyVisitor
     {
@@ -78,6 +96,10 @@ internal sealed partial class KeyIndex : IKeyIndex
         }
     }
 
+    /// <summary>
+    /// Any thread: how many keys in [start, end) are live at a revision. At the newest revision it costs O(log n), at
+    /// older ones a walk.
+    /// </summary>
     public long Count(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
     {
         if (!end.IsEmpty && end.SequenceCompareTo(start) <= 0)
@@ -87,7 +109,7 @@ internal sealed partial class KeyIndex : IKeyIndex
 
         if (revision == long.MaxValue)
         {
-            return CountNewest(top, start, end);
+            return CountNewest(top, start, end, revision);
         }
 
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
@@ -96,7 +118,7 @@ internal sealed partial class KeyIndex : IKeyIndex
             KeyRoot seen = Volatile.Read(ref root);
             if (revision >= seen.NewestMain)
             {
-                return CountNewest(seen.Top, start, end);
+                return CountNewest(seen.Top, start, end, seen.NewestMain);
             }
 
             Counter counter = default;
@@ -109,32 +131,17 @@ internal sealed partial class KeyIndex : IKeyIndex
         }
     }
 
-    private bool TryFind(KeyNode node, ReadOnlySpan<byte> key, long revision, out KeyHead head)
-    {
-        while (node is KeyBranch branch)
-        {
-            node = branch.Children[ChildOf(branch, key)]!;
-        }
-
-        KeyLeaf leaf = (KeyLeaf)node;
-        if (!Find(leaf, key, out int position))
-        {
-            head = default;
-            return false;
-        }
-
-        return TryLiveAt(ref entries[leaf.Entries[position]], revision, out head);
-    }
-
     /// <summary>The newest change at or below a revision, if it is no tombstone.</summary>
-    private bool TryLiveAt(ref KeyEntry entry, long revision, out KeyHead head)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool TryLiveAt(int entry, long revision, out KeyHead head)
     {
-        if (entry.Head.Main > revision)
+        entries.Read(entry, out KeyState state);
+        if (state.Head.Main > revision)
         {
-            return TryOlderAt(ref entry, revision, out head);
+            return TryOlderAt(state, revision, out head);
         }
 
-        head = new(entry.Head.At, entry.Head.IsDeleted, entry.Create, entry.Version, entry.Mark);
+        head = state.Newest;
         return !head.IsDeleted;
     }
 
@@ -143,9 +150,9 @@ internal sealed partial class KeyIndex : IKeyIndex
     /// between them is a put, and adds one to the version.
     /// So a reader whose key was overwritten since its revision still needs no record.
     /// </summary>
-    private bool TryOlderAt(ref KeyEntry entry, long revision, out KeyHead head)
+    private bool TryOlderAt(in KeyState state, long revision, out KeyHead head)
     {
-        KeyHistory older = histories.Get(entry.Older, entry.OlderCount);
+        KeyHistory older = histories.Get(state.Older, state.OlderCount);
         int newest = older.NewestAtOrBelow(revision);
         if (newest < 0 || older[newest].IsDeleted)
         {
@@ -154,12 +161,12 @@ internal sealed partial class KeyIndex : IKeyIndex
         }
 
         KeyChange change = older[newest];
-        bool isSameLife = entry.Create > 0 && change.Main >= entry.Create;
+        bool isSameLife = state.Create > 0 && change.Main >= state.Create;
         head = new(
             change.At,
             false,
-            isSameLife ? entry.Create : 0,
-            isSameLife ? entry.Version - (entry.OlderCount - newest) : 0
+            isSameLife ? state.Create : 0,
+            isSameLife ? state.Version - (state.OlderCount - newest) : 0
         );
         return true;
     }
@@ -173,7 +180,7 @@ internal sealed partial class KeyIndex : IKeyIndex
         }
 
         int common = branch.CommonBytes;
-        int order = key[..Math.Min(common, key.Length)].SequenceCompareTo(keys.Get(branch.FirstKeys[1])[..common]);
+        int order = key[..Math.Min(common, key.Length)].SequenceCompareTo(entries.KeyOf(branch.FirstKeys[1])[..common]);
         if (order != 0)
         {
             return order < 0 ? 0 : branch.Count - 1;
@@ -188,7 +195,7 @@ internal sealed partial class KeyIndex : IKeyIndex
             ulong other = branch.Discriminators[middle];
             if (
                 other < discriminator
-                || (other == discriminator && keys.Get(branch.FirstKeys[middle]).SequenceCompareTo(key) <= 0)
+                || (other == discriminator && entries.KeyOf(branch.FirstKeys[middle]).SequenceCompareTo(key) <= 0)
             )
             {
                 low = middle + 1;
@@ -200,33 +207,6 @@ internal sealed partial class KeyIndex : IKeyIndex
         }
 
         return low - 1;
-    }
-
-    /// <summary>Position of a key in a leaf, by its print.</summary>
-    private bool Find(KeyLeaf leaf, ReadOnlySpan<byte> key, out int position)
-    {
-        // The numbers of the entries arrive while the prints are compared.
-        for (int line = 0; line < KeyNode.Width; line += 16)
-        {
-            Prefetch.Line(in leaf.Entries[line]);
-        }
-
-        for (ulong candidates = leaf.Match(KeyLeaf.PrintOf(key)); candidates != 0; candidates &= candidates - 1)
-        {
-            position = BitOperations.TrailingZeroCount(candidates);
-            if (position >= leaf.Count)
-            {
-                break;
-            }
-
-            if (KeyOf(leaf, position).SequenceEqual(key))
-            {
-                return true;
-            }
-        }
-
-        position = 0;
-        return false;
     }
 
     /// <summary>Position of a key in a leaf, or where it would be inserted.</summary>
@@ -258,7 +238,7 @@ internal sealed partial class KeyIndex : IKeyIndex
         return false;
     }
 
-    private ReadOnlySpan<byte> KeyOf(KeyLeaf leaf, int position) => keys.Get(entries[leaf.Entries[position]].Key);
+    private ReadOnlySpan<byte> KeyOf(KeyLeaf leaf, int position) => entries.KeyOf(leaf.Entries[position]);
 
     /// <summary>
     /// Walks [start, end) below a node in order; an empty start or end is no bound. False: the visitor or the end
@@ -295,21 +275,13 @@ internal sealed partial class KeyIndex : IKeyIndex
 
         for (; position < leaf.Count; position++)
         {
-            ref KeyEntry entry = ref entries[leaf.Entries[position]];
-            ReadOnlySpan<byte> key = keys.Get(entry.Key);
+            ReadOnlySpan<byte> key = KeyOf(leaf, position);
             if (!end.IsEmpty && key.SequenceCompareTo(end) >= 0)
             {
                 return false;
             }
 
-            // Built here and not by a call: a copy of it for each key would take half of the walk.
-            KeyHead head = new(entry.Head.At, entry.Head.IsDeleted, entry.Create, entry.Version, entry.Mark);
-            if (head.At.Main > revision && !TryOlderAt(ref entry, revision, out head))
-            {
-                continue;
-            }
-
-            if (!head.IsDeleted && !visitor.Visit(key, head))
+            if (TryLiveAt(leaf.Entries[position], revision, out KeyHead head) && !visitor.Visit(key, head))
             {
                 return false;
             }
@@ -319,9 +291,10 @@ internal sealed partial class KeyIndex : IKeyIndex
     }
 
     /// <summary>
-    /// Live keys in [start, end) by the sums in the nodes: only the two edges of the range are walked.
+    /// Live keys in [start, end) by the sums in the nodes: only the two edges of the range are walked. Their entries may
+    /// have changed since, so the walk is at <paramref name="revision"/>, the newest that the sums count.
     /// </summary>
-    private long CountNewest(KeyNode node, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    private long CountNewest(KeyNode node, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
     {
         if (start.IsEmpty && end.IsEmpty)
         {
@@ -335,14 +308,19 @@ internal sealed partial class KeyIndex : IKeyIndex
             long sum = 0;
             for (int i = first; i <= last; i++)
             {
-                sum += CountNewest(branch.Children[i]!, i == first ? start : default, i == last ? end : default);
+                sum += CountNewest(
+                    branch.Children[i]!,
+                    i == first ? start : default,
+                    i == last ? end : default,
+                    revision
+                );
             }
 
             return sum;
         }
 
         Counter counter = default;
-        Visit(node, start, end, long.MaxValue, ref counter);
+        Visit(node, start, end, revision, ref counter);
         return counter.Keys;
     }
 

@@ -7,92 +7,53 @@ internal sealed partial class KeyIndex
     // again.
     private const int MergeBelow = KeyNode.Width / 2;
 
-    private readonly List<ulong> examined = [];
+    // Each entry that has older changes or a tombstone, once. Compaction goes round it.
+    private readonly Queue<int> withHistory = new();
+    private int leftInRound;
 
-    public bool Compact(long revision, ref byte[]? cursor, int budget, List<RecordKey> removed)
+    /// <summary>
+    /// Writer: one step of compaction at <paramref name="revision"/>: per key keeps every version above it and the
+    /// newest at or below it, unless that one is a tombstone strictly below it (a tombstone exactly at the revision
+    /// stays: a watch from there must deliver that delete). Looks at up to about <paramref name="budget"/> keys and
+    /// versions, adds the records that nothing needs any more to <paramref name="removed"/>, and publishes.
+    /// True: the round over all keys has ended, and the next step begins another.
+    /// Readers that ask below the revision are turned away by the caller; readers at or above it keep their responses
+    /// while this runs.
+    /// </summary>
+    public bool Compact(long revision, int budget, List<RecordKey> removed)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(budget, 1);
-        examined.Clear();
-        bool done = CollectHistories(top, cursor ?? [], budget);
-        int next = 0;
-        for (int work = 0; next < (done ? examined.Count : examined.Count - 1) && work < budget; next++)
+        leftInRound = leftInRound == 0 ? withHistory.Count : leftInRound;
+
+        // A key with millions of versions takes several steps.
+        for (int work = 0; leftInRound > 0 && work < budget; )
         {
-            // A key with millions of versions takes several steps.
-            if (!Trim(examined[next], revision, budget - work, removed, ref work))
+            if (Trim(withHistory.Peek(), revision, budget - work, removed, ref work) is not Trimmed.Partly and var end)
             {
-                break;
+                leftInRound--;
+                int entry = withHistory.Dequeue();
+                if (end == Trimmed.Wholly && entries[entry].HasHistory)
+                {
+                    withHistory.Enqueue(entry);
+                }
             }
         }
 
-        done &= next == examined.Count;
-        cursor = done ? null : keys.Get(examined[next]).ToArray();
         Publish();
-        return done;
+        return leftInRound == 0;
     }
 
-    /// <summary>
-    /// Collects the keys ≥ start that hold more than one live head, one more than the budget: the next step starts with
-    /// it. True when there are no more.
-    /// </summary>
-    private bool CollectHistories(KeyNode node, ReadOnlySpan<byte> start, int budget)
-    {
-        if (node.Histories == 0)
-        {
-            return true;
-        }
-
-        if (node is KeyBranch branch)
-        {
-            for (int i = start.IsEmpty ? 0 : ChildOf(branch, start); i < branch.Count; i++, start = default)
-            {
-                if (!CollectHistories(branch.Children[i]!, start, budget))
-                {
-                    return false;
-                }
-            }
-
-            return true;
-        }
-
-        KeyLeaf leaf = (KeyLeaf)node;
-        int position = 0;
-        if (!start.IsEmpty)
-        {
-            Locate(leaf, start, out position);
-        }
-
-        for (; position < leaf.Count; position++)
-        {
-            ref KeyEntry entry = ref entries[leaf.Entries[position]];
-            if (entry.HasHistory)
-            {
-                examined.Add(entry.Key);
-                if (examined.Count > budget)
-                {
-                    return false;
-                }
-            }
-        }
-
-        return true;
-    }
-
-    /// <summary>
-    /// Drops the changes of a key that a compaction makes unreachable; drops the key when none is left. False: there is
-    /// more, because it holds far more than the budget.
-    /// </summary>
-    private bool Trim(ulong key, long revision, int budget, List<RecordKey> removed, ref int work)
+    /// <summary>Drops the changes of a key that a compaction makes unreachable; drops the key when none is left.</summary>
+    private Trimmed Trim(int entry, long revision, int budget, List<RecordKey> removed, ref int work)
     {
         work++;
-        Descend(keys.Get(key));
-        int id = pathLeaf.Entries[pathPosition];
-        KeyEntry old = entries[id];
+        KeyState old = entries[entry];
         KeyHistory older = histories.Get(old.Older, old.OlderCount);
         bool headIsBase = old.Head.Main <= revision;
         int keep = headIsBase ? older.Length : older.NewestAtOrBelow(revision);
         if (keep < 0)
         {
-            return true;
+            return Trimmed.Wholly;
         }
 
         KeyChange kept = headIsBase ? old.Head : older[keep];
@@ -103,7 +64,7 @@ internal sealed partial class KeyIndex
 
         if (keep == 0)
         {
-            return true;
+            return Trimmed.Wholly;
         }
 
         changed = true;
@@ -122,30 +83,26 @@ internal sealed partial class KeyIndex
             removed.Add(old.Head.At);
             histories.Retire(old.Older, old.OlderCount, left);
             RetireLeft();
-            retiredEntries.Enqueue((building, id));
-            retiredKeys.Enqueue((building, old.Key));
-            RemoveFromLeaf();
-            return true;
+            Remove(entry);
+            return Trimmed.Gone;
         }
 
-        if (drop > 0)
-        {
-            KeyEntry entry = old;
-            entry.Older = histories.DropOldest(old.Older, ref entry.OlderCount, drop, left);
-            RetireLeft();
-            Replace(id, old, entry);
-        }
-
-        return last;
+        KeyState state = old;
+        state.Older = histories.DropOldest(old.Older, ref state.OlderCount, drop, left);
+        entries.Write(entry, state);
+        RetireLeft();
+        return last ? Trimmed.Wholly : Trimmed.Partly;
     }
 
-    /// <summary>Removes the dead key at the path; empties and small neighbours are joined on the way up.</summary>
-    private void RemoveFromLeaf()
+    /// <summary>Removes a dead key. In the tree, empties and small neighbours are joined on the way up.</summary>
+    private void Remove(int entry)
     {
+        retiredEntries.Enqueue((building, entry));
+        table.Remove(entry);
+        lastFound = EntrySlab.None;
+        Descend(entries.KeyOf(entry));
         OwnPath();
-        AddToSums(0, -1);
         pathLeaf.Remove(pathPosition);
-        pathLeadsToKey = false;
         KeyNode child = pathLeaf;
         for (int level = pathDepth - 1; level >= 0; level--)
         {
@@ -165,7 +122,7 @@ internal sealed partial class KeyIndex
 
             if (moved)
             {
-                branch.Discriminate(keys);
+                branch.Discriminate(entries);
             }
 
             child = branch;
@@ -198,7 +155,7 @@ internal sealed partial class KeyIndex
         {
             KeyBranch target = ((KeyBranch)first).Own(building, branches);
             ((KeyBranch)second).Own(building, branches).MoveTo(target, 0);
-            target.Discriminate(keys);
+            target.Discriminate(entries);
             Sum(target);
             branch.Children[left] = target;
         }
@@ -209,4 +166,12 @@ internal sealed partial class KeyIndex
 
     private static bool Fits(KeyBranch branch, int left) =>
         left + 1 < branch.Count && branch.Children[left]!.Count + branch.Children[left + 1]!.Count <= MergeBelow;
+
+    private enum Trimmed
+    {
+        /// <summary>The key holds far more than the budget, and there is more to drop.</summary>
+        Partly,
+        Wholly,
+        Gone,
+    }
 }

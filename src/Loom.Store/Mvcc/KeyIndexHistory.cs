@@ -3,6 +3,13 @@ namespace Loom.Store.Mvcc;
 // The walk over versions: what a snapshot holds (S2), and what the record store may give up.
 internal sealed partial class KeyIndex
 {
+    /// <summary>
+    /// Any thread: what a state compacted at <paramref name="compacted"/> holds at <paramref name="revision"/> (S2),
+    /// whatever was trimmed so far: every version above the compacted revision and per key the newest at or below it,
+    /// unless that one is a tombstone strictly below. Begins behind version <paramref name="after"/> of the key
+    /// <paramref name="start"/>. The caller keeps compaction from trimming beyond <paramref name="compacted"/>; a
+    /// visitor must not wait or read from a disk. An import may go on in the revision: <paramref name="lastSub"/> ends it.
+    /// </summary>
     public void VisitVersions<TVisitor>(
         ReadOnlySpan<byte> start,
         RecordKey after,
@@ -30,19 +37,13 @@ internal sealed partial class KeyIndex
         }
     }
 
+    /// <summary>Any thread: whether the index holds this version of the key.</summary>
     public bool Contains(ReadOnlySpan<byte> key, RecordKey at)
     {
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
         try
         {
-            KeyNode node = Volatile.Read(ref root).Top;
-            while (node is KeyBranch branch)
-            {
-                node = branch.Children[ChildOf(branch, key)]!;
-            }
-
-            KeyLeaf leaf = (KeyLeaf)node;
-            return Find(leaf, key, out int position) && Contains(ref entries[leaf.Entries[position]], at);
+            return table.Find(key) is not EntrySlab.None and int entry && Contains(entry, at);
         }
         finally
         {
@@ -50,14 +51,15 @@ internal sealed partial class KeyIndex
         }
     }
 
-    private bool Contains(ref KeyEntry entry, RecordKey at)
+    private bool Contains(int entry, RecordKey at)
     {
-        if (entry.Head.At == at)
+        entries.Read(entry, out KeyState state);
+        if (state.Head.At == at)
         {
             return true;
         }
 
-        KeyHistory older = histories.Get(entry.Older, entry.OlderCount);
+        KeyHistory older = histories.Get(state.Older, state.OlderCount);
         int place = older.FirstAbove(new(at.Main, at.Sub - 1));
         return place < older.Length && older[place].At == at;
     }
@@ -89,14 +91,7 @@ internal sealed partial class KeyIndex
         bool found = !start.IsEmpty && Locate(leaf, start, out position);
         for (; position < leaf.Count; position++, found = false)
         {
-            if (
-                !VisitVersions(
-                    ref entries[leaf.Entries[position]],
-                    found ? after : RecordKey.BeforeAll,
-                    bounds,
-                    ref visitor
-                )
-            )
+            if (!VisitVersions(leaf.Entries[position], found ? after : RecordKey.BeforeAll, bounds, ref visitor))
             {
                 return false;
             }
@@ -105,12 +100,13 @@ internal sealed partial class KeyIndex
         return true;
     }
 
-    private bool VisitVersions<TVisitor>(ref KeyEntry entry, RecordKey after, StateBounds bounds, ref TVisitor visitor)
+    private bool VisitVersions<TVisitor>(int entry, RecordKey after, StateBounds bounds, ref TVisitor visitor)
         where TVisitor : struct, IVersionVisitor
     {
-        ReadOnlySpan<byte> key = keys.Get(entry.Key);
-        KeyHistory older = histories.Get(entry.Older, entry.OlderCount);
-        bool headIsBase = entry.Head.At.CompareTo(bounds.Base) <= 0;
+        ReadOnlySpan<byte> key = entries.KeyOf(entry);
+        entries.Read(entry, out KeyState state);
+        KeyHistory older = histories.Get(state.Older, state.OlderCount);
+        bool headIsBase = state.Head.At.CompareTo(bounds.Base) <= 0;
         int first = headIsBase ? older.Length : Math.Max(0, older.FirstAbove(bounds.Base) - 1);
         if (first < older.Length && IsDeadBase(older[first], bounds.Compacted))
         {
@@ -123,17 +119,18 @@ internal sealed partial class KeyIndex
             i++
         )
         {
-            if (!visitor.Visit(key, older[i].At))
+            RecordKey next = i + 1 < older.Length ? older[i + 1].At : state.Head.At;
+            if (!visitor.Visit(key, older[i].At, isNewest: next.CompareTo(bounds.Last) > 0))
             {
                 return false;
             }
         }
 
         bool headCounts =
-            entry.Head.At.CompareTo(bounds.Last) <= 0
-            && entry.Head.At.CompareTo(after) > 0
-            && !IsDeadBase(entry.Head, bounds.Compacted);
-        return !headCounts || visitor.Visit(key, entry.Head.At);
+            state.Head.At.CompareTo(bounds.Last) <= 0
+            && state.Head.At.CompareTo(after) > 0
+            && !IsDeadBase(state.Head, bounds.Compacted);
+        return !headCounts || visitor.Visit(key, state.Head.At, isNewest: true);
     }
 
     // Callers make sure that it is the newest at or below, where it is at or below at all.

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace Loom.Store.Mvcc;
 
@@ -6,49 +7,94 @@ namespace Loom.Store.Mvcc;
 internal sealed partial class KeyIndex
 {
     /// <summary>
-    /// Keys are added in ascending order, each with all its versions; then the index is complete. One thread.
+    /// Gathers keys in any order. Then each is added in ascending order with all its versions, or dropped, and the index
+    /// is complete. One thread.
     /// </summary>
     internal sealed class Loader
     {
         // Room in every node, or the first random inserts would split all of them.
         private const int Fill = KeyNode.Width * 3 / 4;
 
-        private readonly KeyIndex index = new();
+        private readonly KeyIndex index;
         private readonly List<KeyBranch> open = [];
         private readonly List<RetiredBlock> left = [];
+        private readonly List<int> found = [];
         private KeyLeaf leaf;
 
-        public Loader() => leaf = new(index.building);
-
-        /// <summary>Stores a key ahead of its turn, where the index will keep it.</summary>
-        /// <returns>Its number. Numbers count from 0 as long as no key was dropped.</returns>
-        public int Store(ReadOnlySpan<byte> key) => index.entries.Add(new KeyEntry { Key = index.keys.Add(key) });
-
-        /// <summary>A stored key.</summary>
-        public ReadOnlySpan<byte> Stored(int number) => index.keys.Get(index.entries[number].Key);
-
-        /// <summary>The entry of a stored key. Until the key is added, all fields but the key are the caller's.</summary>
-        public ref KeyEntry Draft(int number) => ref index.entries[number];
-
-        /// <summary>Gives back a stored key that is not to be added.</summary>
-        public void Drop(int number)
+        /// <param name="expectedKeys">How many keys will probably come. More cost time only.</param>
+        public Loader(long expectedKeys)
         {
-            index.keys.Free(index.entries[number].Key);
-            index.entries.Free(number);
+            index = new(expectedKeys);
+            leaf = new(index.building);
+        }
+
+        /// <summary>The key will be looked for soon.</summary>
+        public void Expect(ReadOnlySpan<byte> key) => index.table.Expect(KeyEquality.Hash(key));
+
+        /// <summary>The entry will be read soon.</summary>
+        public void Expect(int entry) => index.entries.Expect(entry);
+
+        /// <summary>The entry of a key. A new key is stored where the index will keep it.</summary>
+        public int Find(ReadOnlySpan<byte> key, out bool isNew)
+        {
+            int entry = index.table.Find(key);
+            isNew = entry == EntrySlab.None;
+            if (isNew)
+            {
+                entry = index.entries.Add(key, default);
+                index.table.Add(entry);
+                found.Add(entry);
+            }
+
+            return entry;
+        }
+
+        public ReadOnlySpan<byte> KeyOf(int entry) => index.entries.KeyOf(entry);
+
+        /// <summary>The state of an entry. Until the key is added, it is the caller's.</summary>
+        public ref KeyState Draft(int entry) => ref index.entries[entry];
+
+        /// <summary>
+        /// All entries, by their keys. It sorts by the eight bytes after what all keys have in common, then what those
+        /// leave equal by the keys themselves.
+        /// </summary>
+        public ReadOnlySpan<int> InKeyOrder()
+        {
+            Span<int> order = CollectionsMarshal.AsSpan(found);
+            int common = int.MaxValue;
+            foreach (int entry in order)
+            {
+                common = Math.Min(common, KeyOf(order[0]).CommonPrefixLength(KeyOf(entry)));
+            }
+
+            ulong[] words = [.. found.Select(entry => KeyBranch.Discriminator(KeyOf(entry), common))];
+            words.AsSpan().Sort(order);
+            for (int from = 0, count; from < order.Length; from += count)
+            {
+                count = words.AsSpan(from).IndexOfAnyExcept(words[from]) is > 0 and int run ? run : order.Length - from;
+                if (count > 1)
+                {
+                    order.Slice(from, count).Sort((a, b) => KeyOf(a).SequenceCompareTo(KeyOf(b)));
+                }
+            }
+
+            return order;
+        }
+
+        /// <summary>Gives back a key that is not to be added.</summary>
+        public void Drop(int entry)
+        {
+            index.table.Remove(entry);
+            index.entries.Free(entry);
         }
 
         /// <summary>A key above every one added before, and its versions, oldest first; at least one.</summary>
-        public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<KeyVersion> versions) => Add(Store(key), versions);
-
-        /// <summary>As above, of a stored key.</summary>
-        public void Add(int number, ReadOnlySpan<KeyVersion> versions)
+        public void Add(int entry, ReadOnlySpan<KeyVersion> versions)
         {
-            ReadOnlySpan<byte> key = Stored(number);
             KeyVersion head = versions[^1];
-            ref KeyEntry entry = ref index.entries[number];
-            entry = new()
+            ref KeyState state = ref index.entries[entry];
+            state = new()
             {
-                Key = entry.Key,
                 Head = new(head.At, head.IsDeleted),
                 Create = head.Create,
                 Version = head.Version,
@@ -58,9 +104,9 @@ internal sealed partial class KeyIndex
             {
                 foreach (ref readonly KeyVersion version in versions[..^1])
                 {
-                    entry.Older = index.histories.Append(
-                        entry.Older,
-                        entry.OlderCount++,
+                    state.Older = index.histories.Append(
+                        state.Older,
+                        state.OlderCount++,
                         new(version.At, version.IsDeleted),
                         left
                     );
@@ -77,12 +123,16 @@ internal sealed partial class KeyIndex
             }
 
             Debug.Assert(
-                leaf.Count == 0 || index.KeyOf(leaf, leaf.Count - 1).SequenceCompareTo(key) < 0,
+                leaf.Count == 0 || index.KeyOf(leaf, leaf.Count - 1).SequenceCompareTo(KeyOf(entry)) < 0,
                 "keys come in ascending order"
             );
-            leaf.Insert(leaf.Count, number, KeyLeaf.PrintOf(key));
+            leaf.Insert(leaf.Count, entry);
             leaf.Live += head.IsDeleted ? 0 : 1;
-            leaf.Histories += entry.HasHistory ? 1 : 0;
+            if (state.HasHistory)
+            {
+                index.withHistory.Enqueue(entry);
+            }
+
             if (leaf.Count == Fill)
             {
                 Close(leaf, 0);
@@ -109,12 +159,12 @@ internal sealed partial class KeyIndex
                 {
                     if (open[level].Count > 0)
                     {
-                        open[level].Discriminate(index.keys);
+                        open[level].Discriminate(index.entries);
                         Close(open[level], level + 1);
                     }
                 }
 
-                open[^1].Discriminate(index.keys);
+                open[^1].Discriminate(index.entries);
                 index.top = open[^1];
                 while (index.top is KeyBranch { Count: 1 } lonely)
                 {
@@ -136,12 +186,11 @@ internal sealed partial class KeyIndex
             }
 
             KeyBranch branch = open[level];
-            branch.Insert(branch.Count, index.FirstKey(node), node);
+            branch.Insert(branch.Count, FirstKey(node), node);
             branch.Live += node.Live;
-            branch.Histories += node.Histories;
             if (branch.Count == Fill)
             {
-                branch.Discriminate(index.keys);
+                branch.Discriminate(index.entries);
                 open[level] = new(index.building);
                 Close(branch, level + 1);
             }

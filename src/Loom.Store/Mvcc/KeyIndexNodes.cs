@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using System.Runtime.Intrinsics;
-using Loom.Platform;
 
 namespace Loom.Store.Mvcc;
 
@@ -24,11 +22,8 @@ internal abstract class KeyNode(long generation)
     /// <summary>Live keys below: lets a count at the newest revision skip whole subtrees.</summary>
     public int Live;
 
-    /// <summary>Keys below that hold older changes or a tombstone: lets compaction skip whole subtrees.</summary>
-    public int Histories;
-
     protected void CopyCountsTo(KeyNode copy, long generation) =>
-        (copy.Generation, copy.Count, copy.Live, copy.Histories) = (generation, Count, Live, Histories);
+        (copy.Generation, copy.Count, copy.Live) = (generation, Count, Live);
 }
 
 /// <summary>64 numbers of entries.</summary>
@@ -38,23 +33,9 @@ internal struct EntryNumbers
     private int first;
 }
 
-/// <summary>64 bytes.</summary>
-[InlineArray(KeyNode.Width)]
-internal struct Fingerprints
-{
-    private byte first;
-}
-
 /// <summary>64 words.</summary>
 [InlineArray(KeyNode.Width)]
 internal struct Words
-{
-    private ulong first;
-}
-
-/// <summary>64 references to keys.</summary>
-[InlineArray(KeyNode.Width)]
-internal struct KeyReferences
 {
     private ulong first;
 }
@@ -66,23 +47,10 @@ internal struct KeyNodes
     private KeyNode? first;
 }
 
-/// <summary>
-/// Entries in key order, each with a byte of its key's hash: a lookup compares 64 of those at once and then, nearly
-/// always, one key. A binary search would fetch six keys from memory.
-/// </summary>
+/// <summary>Entries in key order.</summary>
 internal sealed class KeyLeaf(long generation) : KeyNode(generation)
 {
-    public Fingerprints Prints;
     public EntryNumbers Entries;
-
-    /// <summary>The byte that stands for a key.</summary>
-    public static byte PrintOf(ReadOnlySpan<byte> key) => (byte)Crc32C.Append((uint)key.Length, key);
-
-    /// <summary>A bit per position whose print matches; bits beyond the count mean nothing.</summary>
-    public ulong Match(byte print) =>
-        Vector512
-            .Equals(Vector512.LoadUnsafe(ref Unsafe.As<Fingerprints, byte>(ref Prints)), Vector512.Create(print))
-            .ExtractMostSignificantBits();
 
     public KeyLeaf Own(long generation, KeyNodePool<KeyLeaf> pool)
     {
@@ -93,28 +61,22 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
 
         KeyLeaf copy = pool.Exchange(this, generation) ?? new(generation);
         CopyCountsTo(copy, generation);
-        copy.Prints = Prints;
         ((ReadOnlySpan<int>)Entries)[..Count].CopyTo(copy.Entries);
         return copy;
     }
 
-    public void Insert(int position, int entry, byte print)
+    public void Insert(int position, int entry)
     {
         Span<int> entries = Entries;
-        Span<byte> prints = Prints;
         entries[position..Count].CopyTo(entries[(position + 1)..]);
-        prints[position..Count].CopyTo(prints[(position + 1)..]);
         entries[position] = entry;
-        prints[position] = print;
         Count++;
     }
 
     public void Remove(int position)
     {
         Span<int> entries = Entries;
-        Span<byte> prints = Prints;
         entries[(position + 1)..Count].CopyTo(entries[position..]);
-        prints[(position + 1)..Count].CopyTo(prints[position..]);
         Count--;
     }
 
@@ -122,14 +84,13 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
     public void MoveTo(KeyLeaf other, int from)
     {
         ((ReadOnlySpan<int>)Entries)[from..Count].CopyTo(((Span<int>)other.Entries)[other.Count..]);
-        ((ReadOnlySpan<byte>)Prints)[from..Count].CopyTo(((Span<byte>)other.Prints)[other.Count..]);
         other.Count += Count - from;
         Count = from;
     }
 }
 
 /// <summary>
-/// Children in key order, each with its smallest key. Invariant: <c>FirstKeys[i]</c> is exactly the first key below
+/// Children in key order, each with the entry of its smallest key. Invariant: <c>FirstKeys[i]</c> is exactly the first key below
 /// <c>Children[i]</c>, so no key freed by compaction is ever compared with.
 /// </summary>
 /// <remarks>
@@ -141,7 +102,7 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
 {
     public int CommonBytes;
     public Words Discriminators;
-    public KeyReferences FirstKeys;
+    public EntryNumbers FirstKeys;
     public KeyNodes Children;
 
     public static ulong Discriminator(ReadOnlySpan<byte> key, int from)
@@ -162,7 +123,7 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
     }
 
     /// <summary>The caller that changed the first keys must call this.</summary>
-    public void Discriminate(KeySlab keys)
+    public void Discriminate(EntrySlab entries)
     {
         CommonBytes = 0;
         if (Count < 2)
@@ -171,11 +132,11 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
         }
 
         // First keys are sorted: what the first and the last of them have in common all have.
-        ReadOnlySpan<byte> low = keys.Get(FirstKeys[1]);
-        CommonBytes = low.CommonPrefixLength(keys.Get(FirstKeys[Count - 1]));
+        ReadOnlySpan<byte> low = entries.KeyOf(FirstKeys[1]);
+        CommonBytes = low.CommonPrefixLength(entries.KeyOf(FirstKeys[Count - 1]));
         for (int i = 1; i < Count; i++)
         {
-            Discriminators[i] = Discriminator(keys.Get(FirstKeys[i]), CommonBytes);
+            Discriminators[i] = Discriminator(entries.KeyOf(FirstKeys[i]), CommonBytes);
         }
     }
 
@@ -191,14 +152,14 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
         CopyCountsTo(copy, generation);
         copy.CommonBytes = CommonBytes;
         ((ReadOnlySpan<ulong>)Discriminators)[..Count].CopyTo(copy.Discriminators);
-        ((ReadOnlySpan<ulong>)FirstKeys)[..Count].CopyTo(copy.FirstKeys);
+        ((ReadOnlySpan<int>)FirstKeys)[..Count].CopyTo(copy.FirstKeys);
         ((ReadOnlySpan<KeyNode?>)Children)[..Count].CopyTo(copy.Children);
         return copy;
     }
 
-    public void Insert(int position, ulong firstKey, KeyNode child)
+    public void Insert(int position, int firstKey, KeyNode child)
     {
-        Span<ulong> keys = FirstKeys;
+        Span<int> keys = FirstKeys;
         Span<KeyNode?> children = Children;
         keys[position..Count].CopyTo(keys[(position + 1)..]);
         children[position..Count].CopyTo(children[(position + 1)..]);
@@ -209,7 +170,7 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
 
     public void Remove(int position)
     {
-        Span<ulong> keys = FirstKeys;
+        Span<int> keys = FirstKeys;
         Span<KeyNode?> children = Children;
         keys[(position + 1)..Count].CopyTo(keys[position..]);
         children[(position + 1)..Count].CopyTo(children[position..]);
@@ -218,7 +179,7 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
 
     public void MoveTo(KeyBranch other, int from)
     {
-        ((ReadOnlySpan<ulong>)FirstKeys)[from..Count].CopyTo(((Span<ulong>)other.FirstKeys)[other.Count..]);
+        ((ReadOnlySpan<int>)FirstKeys)[from..Count].CopyTo(((Span<int>)other.FirstKeys)[other.Count..]);
         Span<KeyNode?> moved = ((Span<KeyNode?>)Children)[from..Count];
         moved.CopyTo(((Span<KeyNode?>)other.Children)[other.Count..]);
         moved.Clear();
@@ -227,7 +188,7 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
     }
 }
 
-/// <summary>What readers see: a tree that never changes.</summary>
+/// <summary>What readers walk: a tree whose nodes never change.</summary>
 internal sealed record KeyRoot(KeyNode Top, long Generation, long NewestMain)
 {
     /// <summary>A copy, for a reader that has not announced itself: the top node may be reused meanwhile.</summary>

@@ -9,7 +9,7 @@ namespace Loom.Store.Mvcc;
 /// <remarks>
 /// Why it is safe: the reader stores its announcement, fences, then reads the root; the writer stores the new root,
 /// fences, then reads the announcements. So either the writer sees the announcement, or the reader sees the new root,
-/// in which nothing that is being freed can be reached.
+/// in which nothing that is being freed can be reached. Nor can it through the table or an entry: they changed before.
 /// A reader never waits: when all places are taken it adds a block of them. Their number is bounded by the threads that
 /// read at once.
 /// </remarks>

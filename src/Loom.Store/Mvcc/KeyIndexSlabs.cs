@@ -6,9 +6,8 @@ namespace Loom.Store.Mvcc;
 
 // The storage of KeyIndex: few big arrays instead of an object per key, so that a million keys cost the garbage
 // collector nothing.
-// Only the writer allocates and frees. A slot is never changed while a reader may see it, with one exception:
-// ChangeSlab blocks are filled behind the count that readers were given. Chunk tables only grow; a reader gets them
-// after the root (acquire), so every reference in that root is inside.
+// Only the writer allocates and frees, and it frees only what no reader can reach (KeyIndexReaders). Chunk tables only
+// grow. A reader gets them after the number that it looks up (acquire), so that number is inside.
 
 /// <summary>A change of a key: where its record is, and whether it deleted the key. 12 bytes.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
@@ -25,14 +24,12 @@ internal readonly struct KeyChange(RecordKey at, bool isDeleted)
 }
 
 /// <summary>
-/// One immutable state of a key: its newest change, and the older ones as the first <see cref="OlderCount"/> elements
-/// of a history of <see cref="KeyHistories"/>, oldest first.
-/// An update makes a new entry; both share the history until it is full. 56 bytes.
+/// The versions of a key: its newest change, and the older ones as the first <see cref="OlderCount"/> elements of a
+/// history of <see cref="KeyHistories"/>, oldest first. 48 bytes.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
-internal struct KeyEntry
+internal struct KeyState
 {
-    public ulong Key;
     public KeyChange Head;
     public long Create;
     public long Version;
@@ -42,56 +39,30 @@ internal struct KeyEntry
 
     /// <summary>Compaction may find something to drop here.</summary>
     public readonly bool HasHistory => OlderCount > 0 || Head.IsDeleted;
-}
 
-/// <summary>Entries by number.</summary>
-internal sealed class EntrySlab
-{
-    private const int Shift = 12;
-    private readonly Stack<int> free = new();
-    private KeyEntry[][] chunks = [];
-    private int used;
-
-    public long Bytes => ((long)chunks.Length << Shift) * Unsafe.SizeOf<KeyEntry>();
-
-    public ref KeyEntry this[int id]
-    {
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        get => ref chunks[id >> Shift][id & ((1 << Shift) - 1)];
-    }
-
-    public int Add(in KeyEntry entry)
-    {
-        if (!free.TryPop(out int id))
-        {
-            id = used++;
-            if (id >> Shift == chunks.Length)
-            {
-                chunks = [.. chunks, new KeyEntry[1 << Shift]];
-            }
-        }
-
-        this[id] = entry;
-        return id;
-    }
-
-    public void Free(int id) => free.Push(id);
+    public readonly KeyHead Newest => new(Head.At, Head.IsDeleted, Create, Version, Mark);
 }
 
 /// <summary>
-/// Bytes of keys. A reference is chunk (24 bits), offset (18), length (22). Blocks are rounded to few sizes and reused
-/// for the same size; what exceeds a chunk gets its own.
+/// The entry of each key: its state, and behind that the key itself, so that both arrive from memory together. An entry
+/// keeps its number while its key is in the index, and its state changes in place.
 /// </summary>
-internal sealed class KeySlab
+/// <remarks>
+/// A number is chunk (17 bits) and offset in words of eight bytes (15). So all entries together take 32 GiB at most.
+/// Blocks are rounded to few sizes and reused for the same size; what exceeds a chunk gets its own.
+/// </remarks>
+internal sealed class EntrySlab
 {
-    private const int ChunkBytes = 1 << 18;
-    private const int LengthBits = 22;
-    private const int OffsetBits = 18;
+    /// <summary>The number of no entry.</summary>
+    public const int None = -1;
 
-    /// <summary>Longest key that a reference can hold; requests are limited to 1.5 MiB long before.</summary>
-    public const int MaxKeyBytes = (1 << LengthBits) - 1;
+    private const int OffsetBits = 15;
+    private const int WordBytes = 8;
+    private const int ChunkBytes = WordBytes << OffsetBits;
+    private const int MaxChunks = 1 << (32 - OffsetBits);
+    private const int HeaderBytes = 56;
 
-    private readonly Stack<ulong>?[] free = new Stack<ulong>?[160];
+    private readonly Stack<int>?[] free = new Stack<int>?[160];
     private readonly Stack<int> freeChunks = new();
     private byte[][] chunks = [];
     private int chunkCount;
@@ -100,66 +71,126 @@ internal sealed class KeySlab
 
     public long Bytes { get; private set; }
 
+    /// <summary>The writer's view of a state. Where readers can reach the entry, only <see cref="Write"/> changes it.</summary>
+    public ref KeyState this[int entry] => ref HeaderOf(entry).State;
+
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public ReadOnlySpan<byte> Get(ulong key) =>
-        MemoryMarshal.CreateReadOnlySpan(
-            ref Unsafe.Add(
-                ref MemoryMarshal.GetArrayDataReference(chunks[(int)(key >> (LengthBits + OffsetBits))]),
-                (int)(key >> LengthBits) & (ChunkBytes - 1)
-            ),
-            (int)key & MaxKeyBytes
-        );
+    public ReadOnlySpan<byte> KeyOf(int entry) => BytesBehind(ref HeaderOf(entry));
 
-    public ulong Add(ReadOnlySpan<byte> key)
+    /// <summary>Any thread: a copy of the state, never a mixture of two (a sequence lock).</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void Read(int entry, out KeyState state)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyBytes, nameof(key));
-        int size = BlockSize(key.Length);
-        ulong block;
-        if (size > ChunkBytes)
+        ref Header header = ref HeaderOf(entry);
+        if (!TryCopy(ref header, out state))
         {
-            block = Reference(AddChunk(size), 0);
+            state = AwaitWriter(ref header);
         }
-        else if (free[SizeClass(size)] is not { } blocks || !blocks.TryPop(out block))
-        {
-            if (openUsed + size > ChunkBytes)
-            {
-                open = AddChunk(ChunkBytes);
-                openUsed = 0;
-            }
-
-            block = Reference(open, openUsed);
-            openUsed += size;
-        }
-
-        ulong reference = block | (uint)key.Length;
-        key.CopyTo(MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(Get(reference)), key.Length));
-        return reference;
     }
 
-    public void Free(ulong key)
+    /// <summary>The writer: replaces the state. The sequence is odd meanwhile.</summary>
+    public void Write(int entry, in KeyState state)
     {
-        int size = BlockSize((int)key & MaxKeyBytes);
+        ref Header header = ref HeaderOf(entry);
+        Volatile.Write(ref header.Sequence, header.Sequence + 1);
+        Volatile.WriteBarrier();
+        header.State = state;
+        Volatile.Write(ref header.Sequence, header.Sequence + 1);
+    }
+
+    /// <summary>Asks the processor for an entry and the beginning of its key.</summary>
+    public void Expect(int entry)
+    {
+        ref byte start = ref Unsafe.As<Header, byte>(ref HeaderOf(entry));
+        Prefetch.Line(in start);
+        Prefetch.Line(in Unsafe.Add(ref start, HeaderBytes + WordBytes - 1));
+    }
+
+    public int Add(ReadOnlySpan<byte> key, in KeyState state)
+    {
+        int entry = Allocate(BlockSize(key.Length));
+        ref Header header = ref HeaderOf(entry);
+        header = new() { KeyBytes = key.Length, State = state };
+        key.CopyTo(BytesBehind(ref header));
+        return entry;
+    }
+
+    public void Free(int entry)
+    {
+        int size = BlockSize(HeaderOf(entry).KeyBytes);
         if (size > ChunkBytes)
         {
-            int chunk = (int)(key >> (LengthBits + OffsetBits));
-            Bytes -= chunks[chunk].Length;
-            chunks[chunk] = [];
-            freeChunks.Push(chunk);
+            Bytes -= size;
+            chunks[entry >>> OffsetBits] = [];
+            freeChunks.Push(entry >>> OffsetBits);
         }
         else
         {
-            (free[SizeClass(size)] ??= new()).Push(key & ~(ulong)MaxKeyBytes);
+            (free[SizeClass(size)] ??= new()).Push(entry);
         }
     }
 
-    private static ulong Reference(int chunk, int offset) =>
-        ((ulong)(uint)chunk << (LengthBits + OffsetBits)) | ((ulong)(uint)offset << LengthBits);
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private ref Header HeaderOf(int entry) =>
+        ref Unsafe.As<byte, Header>(ref chunks[entry >>> OffsetBits][(entry & ((1 << OffsetBits) - 1)) * WordBytes]);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Span<byte> BytesBehind(ref Header header) =>
+        MemoryMarshal.CreateSpan(ref Unsafe.As<Header, byte>(ref Unsafe.Add(ref header, 1)), header.KeyBytes);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool TryCopy(ref Header header, out KeyState state)
+    {
+        int sequence = Volatile.Read(ref header.Sequence);
+        state = header.State;
+        Volatile.ReadBarrier();
+        return (sequence & 1) == 0 && Volatile.Read(ref header.Sequence) == sequence;
+    }
+
+    /// <summary>A change takes nanoseconds, unless the system stops the writer in it. Then the writer needs the core.</summary>
+    private static KeyState AwaitWriter(ref Header header)
+    {
+        SpinWait wait = default;
+        KeyState state;
+        while (!TryCopy(ref header, out state))
+        {
+            wait.SpinOnce();
+        }
+
+        return state;
+    }
+
+    private int Allocate(int size)
+    {
+        if (size > ChunkBytes)
+        {
+            return AddChunk(size) << OffsetBits;
+        }
+
+        if (free[SizeClass(size)] is { } blocks && blocks.TryPop(out int entry))
+        {
+            return entry;
+        }
+
+        if (openUsed + size > ChunkBytes)
+        {
+            open = AddChunk(ChunkBytes);
+            openUsed = 0;
+        }
+
+        entry = (open << OffsetBits) | (openUsed / WordBytes);
+        openUsed += size;
+        return entry;
+    }
 
     private int AddChunk(int size)
     {
         if (!freeChunks.TryPop(out int chunk))
         {
-            chunk = chunkCount++;
+            chunk =
+                chunkCount < MaxChunks
+                    ? chunkCount++
+                    : throw new InsufficientMemoryException("The index of keys has reached its limit of 32 GiB.");
             if (chunk == chunks.Length)
             {
                 // A new table, never a change of one that readers hold a reference to beyond its end.
@@ -172,21 +203,29 @@ internal sealed class KeySlab
         return chunk;
     }
 
-    private static int BlockSize(int length) =>
-        length switch
+    private static int BlockSize(int keyBytes) =>
+        (HeaderBytes + Math.Max(1, keyBytes)) switch
         {
-            <= 256 => Math.Max(8, (length + 3) & ~3),
-            <= 4096 => (length + 63) & ~63,
-            _ => (int)BitOperations.RoundUpToPowerOf2((uint)length),
+            <= 512 and int bytes => (bytes + WordBytes - 1) & -WordBytes,
+            <= 4096 and int bytes => (bytes + 63) & -64,
+            int bytes => (int)BitOperations.RoundUpToPowerOf2((uint)bytes),
         };
 
     private static int SizeClass(int size) =>
         size switch
         {
-            <= 256 => size >> 2,
+            <= 512 => size >> 3,
             <= 4096 => 64 + (size >> 6),
             _ => 128 + BitOperations.Log2((uint)size),
         };
+
+    [StructLayout(LayoutKind.Sequential, Pack = 4, Size = HeaderBytes)]
+    private struct Header
+    {
+        public int Sequence;
+        public int KeyBytes;
+        public KeyState State;
+    }
 }
 
 /// <summary>

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Loom.Store.Mvcc;
 
-// The writer's side: one path from the top to a leaf, changed bottom-up, then published.
+// The writer's side: entries change in place. In the tree, one path from the top to a leaf changes bottom-up.
 internal sealed partial class KeyIndex
 {
     // 64-wide, at least half full after splits in random order, and two children per branch at the very least: far
@@ -14,7 +14,6 @@ internal sealed partial class KeyIndex
     private readonly Queue<(long Generation, int Entry)> retiredEntries = new();
     private readonly Queue<(long Generation, RetiredBlock Block)> retiredBlocks = new();
     private readonly List<RetiredBlock> left = [];
-    private readonly Queue<(long Generation, ulong Key)> retiredKeys = new();
 
     // 1.5 MiB and 0.8 MiB at most.
     private readonly KeyNodePool<KeyLeaf> leaves = new(4096);
@@ -27,21 +26,47 @@ internal sealed partial class KeyIndex
     private int pathDepth;
     private KeyLeaf pathLeaf = null!;
     private int pathPosition;
-    private bool pathLeadsToKey;
+    private int lastFound = EntrySlab.None;
 
+    /// <summary>Writer: newest version, unpublished ones included. False: never written, or trimmed away.</summary>
     public bool TryGetNewest(ReadOnlySpan<byte> key, out KeyHead head)
     {
-        if (!Descend(key))
-        {
-            head = default;
-            return false;
-        }
-
-        ref KeyEntry entry = ref entries[pathLeaf.Entries[pathPosition]];
-        head = new(entry.Head.At, entry.Head.IsDeleted, entry.Create, entry.Version, entry.Mark);
-        return true;
+        int entry = Find(key);
+        head = entry == EntrySlab.None ? default : entries[entry].Newest;
+        return entry != EntrySlab.None;
     }
 
+    /// <summary>
+    /// Writer: the keys with these hashes (<see cref="KeyEquality.Hash"/>) will be written soon. Each costs three cache
+    /// misses that depend on each other. So the processor is asked for one level of all keys at a time.
+    /// </summary>
+    public void Expect(ReadOnlySpan<ulong> hashes)
+    {
+        foreach (ulong hash in hashes)
+        {
+            table.Expect(hash);
+        }
+
+        Span<int> found = stackalloc int[hashes.Length];
+        int count = 0;
+        foreach (ulong hash in hashes)
+        {
+            if (table.Guess(hash) is not EntrySlab.None and int entry)
+            {
+                entries.Expect(found[count++] = entry);
+            }
+        }
+
+        foreach (int entry in found[..count])
+        {
+            histories.Expect(entries[entry].Older, entries[entry].OlderCount);
+        }
+    }
+
+    /// <summary>
+    /// Writer: adds a version. <paramref name="at"/> is greater than every one added before. <paramref name="mark"/>
+    /// comes back in <see cref="KeyHead.Mark"/>.
+    /// </summary>
     public void Put(ReadOnlySpan<byte> key, RecordKey at, long create, long version, RecordMark mark = default)
     {
         Debug.Assert(
@@ -51,48 +76,48 @@ internal sealed partial class KeyIndex
         Add(key, new(at, isDeleted: false), create, version, mark);
     }
 
+    /// <summary>Writer: as <see cref="Delete"/>, but an import may lack the put before it, which was compacted.</summary>
     public void AddTombstone(ReadOnlySpan<byte> key, RecordKey at, RecordMark mark) =>
         Add(key, new(at, isDeleted: true), 0, 0, mark);
 
     private void Add(ReadOnlySpan<byte> key, KeyChange change, long create, long version, RecordMark mark)
     {
         Advance(change.At);
-        if (Descend(key))
+        KeyState state = new()
         {
-            Change(change, create, version, mark);
+            Head = change,
+            Create = create,
+            Version = version,
+            Mark = mark,
+        };
+        if (Find(key) is not EntrySlab.None and int known)
+        {
+            Change(known, ref state);
+            return;
         }
-        else
+
+        int entry = entries.Add(key, state);
+        table.Add(entry);
+        Descend(key);
+        InsertIntoLeaf(entry);
+        if (state.HasHistory)
         {
-            ulong stored = keys.Add(key);
-            InsertIntoLeaf(
-                entries.Add(
-                    new KeyEntry
-                    {
-                        Key = stored,
-                        Head = change,
-                        Create = create,
-                        Version = version,
-                        Mark = mark,
-                    }
-                ),
-                stored,
-                KeyLeaf.PrintOf(key)
-            );
-            pathLeadsToKey = false;
+            withHistory.Enqueue(entry);
         }
     }
 
+    /// <summary>Writer: adds a tombstone. The key is live.</summary>
     public void Delete(ReadOnlySpan<byte> key, RecordKey at, RecordMark mark = default)
     {
-        Advance(at);
-        if (!Descend(key) || entries[pathLeaf.Entries[pathPosition]].Head.IsDeleted)
+        if (!TryGetNewest(key, out KeyHead head) || head.IsDeleted)
         {
             throw new InvalidOperationException("a key that is not live cannot be deleted");
         }
 
-        Change(new(at, isDeleted: true), 0, 0, mark);
+        AddTombstone(key, at, mark);
     }
 
+    /// <summary>Writer: shows everything added so far to readers.</summary>
     public void Publish()
     {
         if (changed)
@@ -106,7 +131,7 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>Slots that wait for readers of older generations.</summary>
-    internal int Retired => retiredEntries.Count + retiredBlocks.Count + retiredKeys.Count;
+    internal int Retired => retiredEntries.Count + retiredBlocks.Count;
 
     private void Advance(RecordKey at)
     {
@@ -115,15 +140,15 @@ internal sealed partial class KeyIndex
         changed = true;
     }
 
-    /// <summary>Remembers the way to a key. True when it is there; else the position is where it belongs.</summary>
-    private bool Descend(ReadOnlySpan<byte> key)
-    {
-        // A write asks for the newest version first, then changes the same key.
-        if (pathLeadsToKey && KeyOf(pathLeaf, pathPosition).SequenceEqual(key))
-        {
-            return true;
-        }
+    /// <summary>A write asks for the newest version first, and then changes the same key.</summary>
+    private int Find(ReadOnlySpan<byte> key) =>
+        lastFound != EntrySlab.None && entries.KeyOf(lastFound).SequenceEqual(key)
+            ? lastFound
+            : lastFound = table.Find(key);
 
+    /// <summary>Remembers the way to a key, or to where it belongs.</summary>
+    private void Descend(ReadOnlySpan<byte> key)
+    {
         KeyNode node = top;
         pathDepth = 0;
         while (node is KeyBranch branch)
@@ -135,39 +160,30 @@ internal sealed partial class KeyIndex
         }
 
         pathLeaf = (KeyLeaf)node;
-        pathLeadsToKey = Find(pathLeaf, key, out pathPosition) || Locate(pathLeaf, key, out pathPosition);
-        return pathLeadsToKey;
+        Locate(pathLeaf, key, out pathPosition);
     }
 
-    /// <summary>Adds a change to the key at the path.</summary>
-    private void Change(KeyChange change, long create, long version, RecordMark mark)
+    /// <summary>Makes the head of an entry its newest older change, and <paramref name="next"/> its state.</summary>
+    private void Change(int entry, ref KeyState next)
     {
-        int id = pathLeaf.Entries[pathPosition];
-        KeyEntry old = entries[id];
-        KeyEntry entry = old with
-        {
-            Head = change,
-            Create = create,
-            Version = version,
-            OlderCount = old.OlderCount + 1,
-            Mark = mark,
-        };
+        KeyState old = entries[entry];
 
-        // Readers of the old entry look at its first OlderCount changes only.
-        entry.Older = histories.Append(old.Older, old.OlderCount, old.Head, left);
+        // Readers of the old state look at its first OlderCount changes only.
+        next.Older = histories.Append(old.Older, old.OlderCount, old.Head, left);
+        next.OlderCount = old.OlderCount + 1;
+        entries.Write(entry, next);
         RetireLeft();
-        Replace(id, old, entry);
-    }
+        if (!old.HasHistory)
+        {
+            withHistory.Enqueue(entry);
+        }
 
-    private void Replace(int id, in KeyEntry old, in KeyEntry entry)
-    {
-        retiredEntries.Enqueue((building, id));
-        OwnPath();
-        pathLeaf.Entries[pathPosition] = entries.Add(entry);
-        AddToSums(
-            (entry.Head.IsDeleted ? 0 : 1) - (old.Head.IsDeleted ? 0 : 1),
-            (entry.HasHistory ? 1 : 0) - (old.HasHistory ? 1 : 0)
-        );
+        if (old.Head.IsDeleted != next.Head.IsDeleted)
+        {
+            Descend(entries.KeyOf(entry));
+            OwnPath();
+            AddToSums(next.Head.IsDeleted ? -1 : 1);
+        }
     }
 
     private void RetireLeft()
@@ -201,31 +217,28 @@ internal sealed partial class KeyIndex
         top = child;
     }
 
-    private void AddToSums(int live, int histories)
+    private void AddToSums(int live)
     {
         pathLeaf.Live += live;
-        pathLeaf.Histories += histories;
         for (int level = 0; level < pathDepth; level++)
         {
             pathBranches[level].Live += live;
-            pathBranches[level].Histories += histories;
         }
     }
 
     /// <summary>Inserts a new key at the path, splitting what is full.</summary>
-    private void InsertIntoLeaf(int entry, ulong key, byte print)
+    private void InsertIntoLeaf(int entry)
     {
         OwnPath();
-        bool isDeleted = entries[entry].Head.IsDeleted;
-        AddToSums(isDeleted ? 0 : 1, isDeleted ? 1 : 0);
+        AddToSums(entries[entry].Head.IsDeleted ? 0 : 1);
         if (pathPosition == 0)
         {
-            LowerFirstKeys(key);
+            LowerFirstKeys(entry);
         }
 
         if (pathLeaf.Count < KeyNode.Width)
         {
-            pathLeaf.Insert(pathPosition, entry, print);
+            pathLeaf.Insert(pathPosition, entry);
             return;
         }
 
@@ -234,11 +247,11 @@ internal sealed partial class KeyIndex
         bool goesRight = pathPosition >= pathLeaf.Count && (right.Count == 0 || pathPosition > pathLeaf.Count);
         if (goesRight)
         {
-            right.Insert(pathPosition - pathLeaf.Count, entry, print);
+            right.Insert(pathPosition - pathLeaf.Count, entry);
         }
         else
         {
-            pathLeaf.Insert(pathPosition, entry, print);
+            pathLeaf.Insert(pathPosition, entry);
         }
 
         Sum(pathLeaf);
@@ -246,14 +259,14 @@ internal sealed partial class KeyIndex
         InsertIntoBranch(pathDepth - 1, pathLeaf, FirstKey(right), right);
     }
 
-    private void InsertIntoBranch(int level, KeyNode left, ulong firstKey, KeyNode right)
+    private void InsertIntoBranch(int level, KeyNode left, int firstKey, KeyNode right)
     {
         if (level < 0)
         {
             KeyBranch grown = new(building);
             grown.Insert(0, FirstKey(left), left);
             grown.Insert(1, firstKey, right);
-            grown.Discriminate(keys);
+            grown.Discriminate(entries);
             Sum(grown);
             top = grown;
             return;
@@ -264,7 +277,7 @@ internal sealed partial class KeyIndex
         if (branch.Count < KeyNode.Width)
         {
             branch.Insert(position, firstKey, right);
-            branch.Discriminate(keys);
+            branch.Discriminate(entries);
             return;
         }
 
@@ -279,8 +292,8 @@ internal sealed partial class KeyIndex
             branch.Insert(position, firstKey, right);
         }
 
-        branch.Discriminate(keys);
-        other.Discriminate(keys);
+        branch.Discriminate(entries);
+        other.Discriminate(entries);
         Sum(branch);
         Sum(other);
         InsertIntoBranch(level - 1, branch, FirstKey(other), other);
@@ -290,7 +303,7 @@ internal sealed partial class KeyIndex
     private static int SplitPoint(int position) => position == KeyNode.Width ? KeyNode.Width : KeyNode.Width / 2;
 
     /// <summary>Keeps the invariant of <see cref="KeyBranch.FirstKeys"/> after a leaf got a new first key.</summary>
-    private void LowerFirstKeys(ulong key)
+    private void LowerFirstKeys(int entry)
     {
         for (int level = pathDepth - 1; level >= 0; level--)
         {
@@ -300,33 +313,28 @@ internal sealed partial class KeyIndex
                 pathChildren[level] == 0,
                 "a key below the first key of a child belongs to the child before it"
             );
-            pathBranches[level].FirstKeys[0] = key;
+            pathBranches[level].FirstKeys[0] = entry;
         }
     }
 
-    private ulong FirstKey(KeyNode node) =>
-        node is KeyBranch branch ? branch.FirstKeys[0] : entries[((KeyLeaf)node).Entries[0]].Key;
+    private static int FirstKey(KeyNode node) =>
+        node is KeyBranch branch ? branch.FirstKeys[0] : ((KeyLeaf)node).Entries[0];
 
     private void Sum(KeyLeaf leaf)
     {
         leaf.Live = 0;
-        leaf.Histories = 0;
         for (int i = 0; i < leaf.Count; i++)
         {
-            ref KeyEntry entry = ref entries[leaf.Entries[i]];
-            leaf.Live += entry.Head.IsDeleted ? 0 : 1;
-            leaf.Histories += entry.HasHistory ? 1 : 0;
+            leaf.Live += entries[leaf.Entries[i]].Head.IsDeleted ? 0 : 1;
         }
     }
 
     private static void Sum(KeyBranch branch)
     {
         branch.Live = 0;
-        branch.Histories = 0;
         for (int i = 0; i < branch.Count; i++)
         {
             branch.Live += branch.Children[i]!.Live;
-            branch.Histories += branch.Children[i]!.Histories;
         }
     }
 
@@ -353,11 +361,6 @@ internal sealed partial class KeyIndex
         {
             retiredBlocks.Dequeue();
             histories.Free(block.Block);
-        }
-
-        while (retiredKeys.TryPeek(out (long Generation, ulong Key) key) && key.Generation <= oldest)
-        {
-            keys.Free(retiredKeys.Dequeue().Key);
         }
     }
 }

@@ -18,9 +18,5 @@ internal sealed class NoRecords : IRecordStore
         return false;
     }
 
-    public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results) => results.Clear();
-
-    public void Remove(RecordKey key) { }
-
     public void Dispose() { }
 }

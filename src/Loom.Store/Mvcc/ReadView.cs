@@ -9,7 +9,7 @@ namespace Loom.Store.Mvcc;
 /// before it trims, so a trimmed result is always noticed.
 /// </summary>
 internal readonly struct ReadView(
-    IKeyIndex index,
+    KeyIndex index,
     IRecordReads records,
     long revision,
     long compactRevision,
@@ -100,7 +100,7 @@ internal readonly struct ReadView(
     }
 
     /// <summary>Shared with the applier's walks of history.</summary>
-    internal static void Visit<TVisitor>(IKeyIndex index, KeyRange range, long at, ref TVisitor visitor)
+    internal static void Visit<TVisitor>(KeyIndex index, KeyRange range, long at, ref TVisitor visitor)
         where TVisitor : struct, IKeyVisitor
     {
         if (range.IsSingle)
@@ -116,7 +116,7 @@ internal readonly struct ReadView(
         }
     }
 
-    internal static long Count(IKeyIndex index, KeyRange range, long at) =>
+    internal static long Count(KeyIndex index, KeyRange range, long at) =>
         range.IsSingle ? (index.TryFind(range.Start.Span, at, out _) ? 1 : 0)
         : range.IsEmpty() ? 0
         : index.Count(range.Start.Span, range.IsOpenEnded() ? default : range.End.Span, at);

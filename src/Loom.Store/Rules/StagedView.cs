@@ -12,7 +12,7 @@ namespace Loom.Store.Rules;
 /// <param name="index">Keys.</param>
 /// <param name="records">Their records.</param>
 /// <param name="leases">The leases before the entry: none of its changes is in there yet.</param>
-internal sealed class StagedView(IKeyIndex index, IRecordReads records, LeaseTable leases) : IReadState
+internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTable leases) : IReadState
 {
     public WriteBatch Batch { get; } = new();
 
@@ -43,6 +43,9 @@ internal sealed class StagedView(IKeyIndex index, IRecordReads records, LeaseTab
     /// <summary>Keys that the entry has looked at so far.</summary>
     public long KeysSeen { get; private set; }
 
+    /// <summary>What the entry's last put that adds has written.</summary>
+    public long Sum { get; set; }
+
     public void Begin(
         long revision,
         long compactRevision,
@@ -54,7 +57,7 @@ internal sealed class StagedView(IKeyIndex index, IRecordReads records, LeaseTab
     )
     {
         Batch.Begin(revision);
-        KeysSeen = 0;
+        (KeysSeen, Sum) = (0, 0);
         CompactRevision = compactRevision;
         Alarms = alarms;
         Auth = auth;
@@ -85,7 +88,6 @@ internal sealed class StagedView(IKeyIndex index, IRecordReads records, LeaseTab
     {
         if (revision > 0)
         {
-            index.Publish();
             return index.TryFind(key.Span, revision, out RecordKey record)
                 ? RecordReads.Read(records, record, key.Span)
                 : null;

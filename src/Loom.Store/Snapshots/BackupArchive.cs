@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using Loom.Platform;
 using Loom.Raft;
@@ -22,7 +23,7 @@ internal enum BackupFrameKind : byte
 /// bytes, then the SHA-256 of all of them), so that
 /// <c>etcdctl snapshot save</c> takes it. Little-endian:
 /// <code>
-///    0 u32 magic "LMBK" | 4 u16 format = 2 | 6 u16 zero | 8 u32 zero | 12 u32 CRC-32C of bytes 0 to 11
+///    0 u32 magic "LMBK" | 4 u16 format = 3 | 6 u16 zero | 8 u32 zero | 12 u32 CRC-32C of bytes 0 to 11
 /// 16 frames: u32 CRC-32C of the rest of the frame | u8 kind | u8[3] zero | u64 number, from 1 | u32 length of the
 /// cursor | u32 length of the body | cursor | body
 ///        1 manifest (SnapshotManifestCodec), no cursor
@@ -40,14 +41,13 @@ internal static class BackupArchive
     public const int Alignment = 512;
     public const int DigestBytes = 32;
 
-    /// <summary>Longer than the longest key (65,535 bytes) with what a cursor adds.</summary>
-    public const int MaxCursorBytes = 128 * 1024;
+    public const int MaxCursorBytes = 256;
 
     /// <summary>A record of the largest size with the rest of a chunk.</summary>
     public const int MaxChunkBytes = 20 * 1024 * 1024;
 
     private const uint Magic = 0x4B42_4D4C;
-    private const ushort Format = 2;
+    private const ushort Format = 3;
 
     /// <summary>What every archive begins with.</summary>
     public static ReadOnlySpan<byte> MagicBytes => "LMBK"u8;
@@ -86,18 +86,24 @@ internal static class BackupArchive
         }
     }
 
-    /// <summary>A whole frame.</summary>
-    public static byte[] Frame(BackupFrameKind kind, long number, ReadOnlySpan<byte> cursor, ReadOnlySpan<byte> body)
+    public static void WriteFrame(
+        IBufferWriter<byte> target,
+        BackupFrameKind kind,
+        long number,
+        ReadOnlySpan<byte> cursor,
+        ReadOnlySpan<byte> body
+    )
     {
-        byte[] frame = GC.AllocateUninitializedArray<byte>(FrameHeaderBytes + cursor.Length + body.Length);
-        BinaryPrimitives.WriteUInt32LittleEndian(frame.AsSpan(4), (byte)kind);
-        BinaryPrimitives.WriteInt64LittleEndian(frame.AsSpan(8), number);
-        BinaryPrimitives.WriteInt32LittleEndian(frame.AsSpan(16), cursor.Length);
-        BinaryPrimitives.WriteInt32LittleEndian(frame.AsSpan(20), body.Length);
-        cursor.CopyTo(frame.AsSpan(FrameHeaderBytes));
-        body.CopyTo(frame.AsSpan(FrameHeaderBytes + cursor.Length));
-        BinaryPrimitives.WriteUInt32LittleEndian(frame, Crc32C.Continue(0, frame.AsSpan(4)));
-        return frame;
+        int length = FrameHeaderBytes + cursor.Length + body.Length;
+        Span<byte> frame = target.GetSpan(length)[..length];
+        BinaryPrimitives.WriteUInt32LittleEndian(frame[4..], (byte)kind);
+        BinaryPrimitives.WriteInt64LittleEndian(frame[8..], number);
+        BinaryPrimitives.WriteInt32LittleEndian(frame[16..], cursor.Length);
+        BinaryPrimitives.WriteInt32LittleEndian(frame[20..], body.Length);
+        cursor.CopyTo(frame[FrameHeaderBytes..]);
+        body.CopyTo(frame[(FrameHeaderBytes + cursor.Length)..]);
+        BinaryPrimitives.WriteUInt32LittleEndian(frame, Crc32C.Continue(0, frame[4..]));
+        target.Advance(length);
     }
 
     public static RaftException Damaged(long offset, string what) =>

@@ -6,17 +6,11 @@ using Loom.Store.State;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// Reads an archive to its end and checks everything of it: the archive itself, every record, their order, and that all
+/// Reads an archive to its end and checks everything of it: the archive itself, every record, and that all
 /// together are the state that its header names. One chunk in memory at a time.
 /// </summary>
-internal sealed class BackupInspection : IStateSink
+internal static class BackupInspection
 {
-    private ContentSums newest;
-    private long lostValues;
-    private bool isStub;
-
-    private BackupInspection() { }
-
     /// <summary>What a whole archive holds.</summary>
     /// <exception cref="RaftException">CannotOpen: of a newer version. Corruption: damaged.</exception>
     public static InspectedBackup Run(string path, Stream source, CancellationToken cancellationToken) =>
@@ -28,12 +22,10 @@ internal sealed class BackupInspection : IStateSink
         Stream source,
         Action<long>? read,
         CancellationToken cancellationToken
-    ) => new BackupInspection().Inspect(path, source, read, cancellationToken);
-
-    private InspectedBackup Inspect(string path, Stream source, Action<long>? read, CancellationToken cancellationToken)
+    )
     {
         using BackupReader reader = new(source);
-        StateIntake intake = new(reader.Header, this);
+        StateIntake intake = new(reader.Header);
         while (reader.Next() is { } chunk)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -42,10 +34,16 @@ internal sealed class BackupInspection : IStateSink
         }
 
         intake.Complete();
-        return new InspectedBackup(Report(path, reader), reader.Description, reader.Header, reader.Digest, newest);
+        return new(
+            Report(path, reader, intake.LostValues),
+            reader.Description,
+            reader.Header,
+            reader.Digest,
+            intake.Live
+        );
     }
 
-    private LoomBackupReport Report(string path, BackupReader reader) =>
+    private static LoomBackupReport Report(string path, BackupReader reader, long lostValues) =>
         new()
         {
             Path = path,
@@ -63,17 +61,6 @@ internal sealed class BackupInspection : IStateSink
             Source = reader.Description.Source,
             Configuration = reader.Description.Configuration.Configuration,
         };
-
-    void IStateSink.Take(in StateRecord record) => isStub = RecordStub.Is(record.Bytes.Span);
-
-    void IStateSink.EndKey(ReadOnlySpan<byte> key, ReadOnlySpan<KeyVersion> versions)
-    {
-        if (!versions[^1].IsDeleted)
-        {
-            newest = newest.With(versions[^1].Mark);
-            lostValues += isStub ? 1 : 0;
-        }
-    }
 }
 
 /// <summary>What was found in a whole archive.</summary>

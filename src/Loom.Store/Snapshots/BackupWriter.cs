@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Loom.Raft;
@@ -10,11 +11,12 @@ namespace Loom.Store.Snapshots;
 /// </summary>
 internal sealed class BackupWriter : IDisposable
 {
-    // As snapshots between members: a usual chunk's array is no large object.
-    private const int ChunkBytes = 60 * 1024;
+    // Each piece costs its reader a change of threads, or a call of the system.
+    private const int ChunkBytes = 256 * 1024;
 
     private readonly RaftSnapshot snapshot;
     private readonly IncrementalHash digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private readonly ArrayBufferWriter<byte> piece = new();
     private ReadOnlyMemory<byte> cursor;
     private long number;
     private long chunks;
@@ -45,22 +47,27 @@ internal sealed class BackupWriter : IDisposable
     /// <summary>Roughly how long the archive will be.</summary>
     public long EstimatedBytes { get; }
 
-    /// <summary>The next piece; empty: that was all.</summary>
+    /// <summary>The next piece, in the memory of the one before. Empty: that was all.</summary>
     /// <exception cref="RaftException">The state cannot be read on (<see cref="IStateSnapshot.Read"/>).</exception>
     public ReadOnlyMemory<byte> Next()
     {
+        piece.ResetWrittenCount();
         switch (stage)
         {
             case Stage.Manifest:
                 stage = Stage.Chunks;
-                byte[] preamble = new byte[BackupArchive.PreambleBytes];
-                BackupArchive.WritePreamble(preamble);
-                return Count([
-                    .. preamble,
-                    .. BackupArchive.Frame(BackupFrameKind.Manifest, ++number, default, snapshot.Manifest.Span),
-                ]);
+                BackupArchive.WritePreamble(piece.GetSpan(BackupArchive.PreambleBytes));
+                piece.Advance(BackupArchive.PreambleBytes);
+                BackupArchive.WriteFrame(piece, BackupFrameKind.Manifest, ++number, default, snapshot.Manifest.Span);
+                return Count();
+            case Stage.Chunks when snapshot.State.Read(cursor, ChunkBytes) is { } chunk:
+                (cursor, chunks, stateBytes) = (chunk.Cursor, chunks + 1, stateBytes + chunk.Bytes.Length);
+                BackupArchive.WriteFrame(piece, BackupFrameKind.Chunk, ++number, cursor.Span, chunk.Bytes.Span);
+                return Count();
             case Stage.Chunks:
-                return Count(snapshot.State.Read(cursor, ChunkBytes) is { } chunk ? Chunk(chunk) : End());
+                stage = Stage.Digest;
+                WriteEnd();
+                return Count();
             case Stage.Digest:
                 stage = Stage.Done;
                 return digest.GetHashAndReset();
@@ -76,29 +83,19 @@ internal sealed class BackupWriter : IDisposable
         snapshot.Dispose();
     }
 
-    private byte[] Chunk(StateChunk chunk)
+    private void WriteEnd()
     {
-        cursor = chunk.Cursor;
-        chunks++;
-        stateBytes += chunk.Bytes.Length;
-        return BackupArchive.Frame(BackupFrameKind.Chunk, ++number, chunk.Cursor.Span, chunk.Bytes.Span);
-    }
-
-    private byte[] End()
-    {
-        stage = Stage.Digest;
         Span<byte> counts = stackalloc byte[BackupArchive.EndBytes];
         BinaryPrimitives.WriteInt64LittleEndian(counts, chunks);
         BinaryPrimitives.WriteInt64LittleEndian(counts[8..], stateBytes);
-        byte[] frame = BackupArchive.Frame(BackupFrameKind.End, ++number, default, counts);
-        long rest = -(written + frame.Length) & (BackupArchive.Alignment - 1);
-        return [.. frame, .. new byte[rest]];
+        BackupArchive.WriteFrame(piece, BackupFrameKind.End, ++number, default, counts);
+        piece.Write(new byte[-(written + piece.WrittenCount) & (BackupArchive.Alignment - 1)]);
     }
 
-    private byte[] Count(byte[] piece)
+    private ReadOnlyMemory<byte> Count()
     {
-        digest.AppendData(piece);
-        written += piece.Length;
-        return piece;
+        digest.AppendData(piece.WrittenSpan);
+        written += piece.WrittenCount;
+        return piece.WrittenMemory;
     }
 }

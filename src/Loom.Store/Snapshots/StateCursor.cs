@@ -1,62 +1,33 @@
 using System.Buffers.Binary;
-using Loom.Store.Mvcc;
 
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// A place in the walk over a state: behind a version of a key. Nothing: before all. Little-endian:
+/// A place in the <see cref="ReadPlan"/> of one capture. Nothing: before all. Little-endian:
 /// <code>
-///   0 u8 format = 1 | 1 i64 main | 9 i32 sub | 13 key …
+///   0 i32 block | 4 i32 next record in it; with block -1: steps of planning that are done
 /// </code>
 /// </summary>
-internal readonly record struct StateCursor(ReadOnlyMemory<byte> Key, RecordKey At)
+internal readonly record struct StateCursor(int Block, int Next)
 {
-    private const byte Format = 1;
-    private const int HeaderBytes = 13;
+    public const int Planning = -1;
 
-    public static StateCursor Start { get; } = new(default, RecordKey.BeforeAll);
+    private const int Bytes = 8;
 
-    /// <summary>Whether a version of a key comes behind this place.</summary>
-    public bool Precedes(ReadOnlySpan<byte> key, RecordKey at)
+    public byte[] Encode()
     {
-        int order = Key.Span.SequenceCompareTo(key);
-        return order < 0 || (order == 0 && At.CompareTo(at) < 0);
-    }
-
-    public ReadOnlyMemory<byte> Encode()
-    {
-        if (At == RecordKey.BeforeAll)
-        {
-            return default;
-        }
-
-        byte[] bytes = new byte[HeaderBytes + Key.Length];
-        bytes[0] = Format;
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(1), At.Main);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(9), At.Sub);
-        Key.Span.CopyTo(bytes.AsSpan(HeaderBytes));
+        byte[] bytes = new byte[Bytes];
+        BinaryPrimitives.WriteInt32LittleEndian(bytes, Block);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(4), Next);
         return bytes;
     }
 
-    /// <summary>False: these bytes are no cursor of this version.</summary>
-    public static bool TryDecode(ReadOnlyMemory<byte> bytes, out StateCursor cursor)
-    {
-        cursor = Start;
-        if (bytes.IsEmpty)
-        {
-            return true;
-        }
-
-        ReadOnlySpan<byte> span = bytes.Span;
-        if (span.Length < HeaderBytes || span[0] != Format)
-        {
-            return false;
-        }
-
-        cursor = new(
-            bytes[HeaderBytes..],
-            new(BinaryPrimitives.ReadInt64LittleEndian(span[1..]), BinaryPrimitives.ReadInt32LittleEndian(span[9..]))
-        );
-        return cursor.At.Main >= 0 && cursor.At.Sub >= 0;
-    }
+    /// <summary>Null: these bytes are no cursor.</summary>
+    public static StateCursor? Decode(ReadOnlySpan<byte> bytes) =>
+        bytes.IsEmpty ? new(Planning, 0)
+        : bytes.Length == Bytes
+        && BinaryPrimitives.ReadInt32LittleEndian(bytes) is >= Planning and int block
+        && BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]) is >= 0 and int next
+            ? new(block, next)
+        : null;
 }

@@ -7,27 +7,24 @@ namespace Loom.Store.Snapshots;
 /// <summary>A state that was collected whole: what the machine switches to.</summary>
 internal sealed record InstalledState(
     StateHeader Header,
-    IKeyIndex Index,
+    KeyIndex Index,
     IRecordStore Records,
     StateContent Content,
     LeaseTable Leases
 );
 
 /// <summary>
-/// Collects a state beside the present one (S3): records into a store of their own, keys into an index that is built
-/// from the order in which they come. What comes in is verified by <see cref="StateIntake"/>.
+/// Collects a state beside the present one (S3): records into a store of their own, keys into an index that is rebuilt
+/// as at a start. What comes in is verified by <see cref="StateIntake"/>.
 /// </summary>
-internal sealed class StateInstallation : IStateInstallation, IStateSink
+internal sealed class StateInstallation : IStateInstallation
 {
     private readonly StateHeader header;
     private readonly IRecordInstallation records;
     private readonly Action close;
     private readonly StateIntake intake;
-    private readonly KeyIndex.Loader index = new();
-    private readonly ContentLoader content = new();
-    private readonly List<(ReadOnlyMemory<byte> Key, long Lease)> attached = [];
+    private readonly IndexRebuild rebuild;
     private InstalledState? completed;
-    private long lease;
     private bool failed;
     private bool disposed;
 
@@ -37,13 +34,17 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
         this.header = header;
         this.records = records;
         this.close = close;
-        intake = new StateIntake(header, this);
+        intake = new StateIntake(header, Add);
+        rebuild = new IndexRebuild(header) { HasWholeRecords = true };
     }
 
     public StatePosition At { get; }
 
     /// <summary>The records of the state that it will replace. They may hold a value that the snapshot has lost (S9).</summary>
     public IRecordReads Replaced { get; init; } = NoRecords.Instance;
+
+    /// <summary>For a restore that raises the revision: of the chunks it takes only the values that the keys have now.</summary>
+    public void DropHistory() => intake.DropsHistory = true;
 
     public void Write(StateChunk chunk)
     {
@@ -81,15 +82,23 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
         }
 
         intake.Complete();
-#if LOOM_MUTATIONS
-        if (Loom.Raft.Diagnostics.Mutations.On("S2-forget-lease-keys"))
+        try
         {
-            attached.Clear();
+            rebuild.Finish();
         }
-#endif
-        LeaseTable leases = LeaseTable.Load(header.State.Leases, attached);
+        catch (LoomException exception)
+        {
+            throw StateIntake.NotNamed(exception.Text.TrimEnd('.'));
+        }
+
+        // The index shows whether the records that came as the newest of their keys are those.
+        if (rebuild.Content.Live != intake.Live)
+        {
+            throw StateIntake.NotNamed($"its live keys come to {rebuild.Content.Live}, and it says {intake.Live}");
+        }
+
         records.Complete(new StoredState(At, header.Encode()));
-        completed = new InstalledState(header, index.Complete(), records.Records, content.Complete(), leases);
+        completed = new(header, rebuild.Index, records.Records, rebuild.Content.Complete(), rebuild.Leases);
     }
 
     /// <summary>
@@ -119,13 +128,11 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
         close();
     }
 
-    void IStateSink.Take(in StateRecord record)
+    private void Add(in StateRecord record, RecordMark mark)
     {
+        rebuild.Add(record.At, RecordCodec.ReadHeader(record.At, record.Bytes.Span), mark);
         ReadOnlyMemory<byte> best = RecordStub.Is(record.Bytes.Span) ? OwnCopy(record) ?? record.Bytes : record.Bytes;
         records.Records.Append(record.At, best.Span);
-
-        // The newest comes last, and a tombstone has none.
-        lease = RecordCodec.ReadHeader(record.At, record.Bytes.Span).Lease;
     }
 
     private ReadOnlyMemory<byte>? OwnCopy(in StateRecord stub)
@@ -147,16 +154,6 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
         catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption)
         {
             return null;
-        }
-    }
-
-    void IStateSink.EndKey(ReadOnlySpan<byte> key, ReadOnlySpan<KeyVersion> versions)
-    {
-        index.Add(key, versions);
-        content.Add(versions);
-        if (lease != 0)
-        {
-            attached.Add((key.ToArray(), lease));
         }
     }
 }

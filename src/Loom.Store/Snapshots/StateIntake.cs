@@ -5,43 +5,52 @@ using Loom.Store.State;
 
 namespace Loom.Store.Snapshots;
 
-/// <summary>What becomes of a state that comes in chunks.</summary>
-internal interface IStateSink
-{
-    /// <summary>A record, verified. Its bytes are the chunk's.</summary>
-    void Take(in StateRecord record);
-
-    /// <summary>All versions of the key whose records came last, oldest first.</summary>
-    void EndKey(ReadOnlySpan<byte> key, ReadOnlySpan<KeyVersion> versions);
-}
+/// <summary>Takes a verified record of a state. Its bytes are the chunk's.</summary>
+internal delegate void StateSink(in StateRecord record, RecordMark mark);
 
 /// <summary>
-/// Takes the chunks of a state in, one after the other. Every chunk is verified before anything of it is taken:
-/// checksums, that it follows the one before, order, and that each version is one that S2 keeps; at the end the whole
-/// is compared with what its header says.
+/// Takes the chunks of a state in, one after the other. Every chunk is verified before anything of it is taken: its
+/// checksum, that it follows the one before, and that each version can be one that S2 keeps. At the end the whole is
+/// compared with what its header says. Those sums do not depend on the order of the records.
 /// </summary>
-internal sealed class StateIntake(StateHeader header, IStateSink sink)
+internal sealed class StateIntake(StateHeader header, StateSink? sink = null)
 {
-    private readonly List<KeyVersion> versions = [];
-    private StateCursor cursor = StateCursor.Start;
-    private ReadOnlyMemory<byte> end;
+    private readonly List<StateRecord> records = [];
+    private byte[] end = [];
     private ContentSums sums;
-    private long liveKeys;
+
+    /// <summary>Passes over all but the values that the keys have now: what a later compaction would leave.</summary>
+    public bool DropsHistory { get; set; }
+
+    /// <summary>Sums over the value of each live key.</summary>
+    public ContentSums Live { get; private set; }
+
+    /// <summary>How many of those are stubs (S9).</summary>
+    public long LostValues { get; private set; }
 
     /// <exception cref="RaftException">The chunk is damaged, or of a newer version; nothing of it was
     /// taken.</exception>
     /// <exception cref="LoomException">The sink failed; a part of the chunk may be in.</exception>
     public void Take(StateChunk chunk)
     {
-        List<StateRecord> taken = StateChunkCodec.Decode(chunk, end);
-        if (!Verify(taken).Encode().Span.SequenceEqual(chunk.Cursor.Span))
+        records.Clear();
+        StateChunkCodec.Decode(chunk, end, records);
+        if (DropsHistory)
         {
-            throw StateChunkCodec.Damaged("it ends at another place than it says");
+            records.RemoveAll(static record => !IsLive(record));
         }
 
-        foreach (StateRecord record in taken)
+        records.ForEach(Verify);
+        foreach (ref readonly StateRecord record in CollectionsMarshal.AsSpan(records))
         {
-            Take(record);
+            RecordMark mark = RecordPieces.MarkOf(record.At, record.Bytes.Span);
+            sink?.Invoke(record, mark);
+            sums = sums.With(mark);
+            if (IsLive(record))
+            {
+                Live = Live.With(mark);
+                LostValues += RecordStub.Is(record.Bytes.Span) ? 1 : 0;
+            }
         }
 
         end = chunk.Cursor.ToArray();
@@ -51,102 +60,54 @@ internal sealed class StateIntake(StateHeader header, IStateSink sink)
     /// <exception cref="RaftException">Corruption: all together they are not what the header names.</exception>
     public void Complete()
     {
-        EndKey();
 #if LOOM_MUTATIONS
         if (Raft.Diagnostics.Mutations.On("S5-unchecked-install"))
         {
             return;
         }
 #endif
-        if (liveKeys != header.LiveKeys || sums != header.Content)
+        if (Live.Records != header.LiveKeys || sums != header.Content)
         {
-            throw RaftException.Corruption(
-                $"The state that was collected is not the one that its header names: {liveKeys} live keys and {sums}, expected {header.LiveKeys} and {header.Content}. Nothing was changed. Take the state from another member."
+            throw NotNamed($"{Live.Records} live keys and {sums}, expected {header.LiveKeys} and {header.Content}");
+        }
+    }
+
+    public static RaftException NotNamed(string what) =>
+        RaftException.Corruption(
+            $"The state that was collected is not the one that its header names: {what}. Nothing was changed. Take the state from another member."
+        );
+
+    private static bool IsLive(in StateRecord record) => record.IsNewest && !RecordCodec.IsTombstone(record.Bytes.Span);
+
+    private void Verify(StateRecord record)
+    {
+        (RecordKey at, MachineState state) = (record.At, header.State);
+        if (KeyOf(record).IsEmpty)
+        {
+            throw StateChunkCodec.Damaged($"record {at.Main}.{at.Sub} has an empty key");
+        }
+
+        long least = RecordCodec.IsTombstone(record.Bytes.Span) ? state.CompactRevision : 0;
+        if (at.Main < Math.Max(1, least) || at.Main > state.Revision || at.Sub < 0)
+        {
+            throw StateChunkCodec.Damaged(
+                $"record {at.Main}.{at.Sub} does not belong to a state at {state.Revision} that is compacted at {state.CompactRevision}"
             );
         }
     }
 
-    /// <summary>Order, and that every version is one that S2 keeps. Nothing is taken yet.</summary>
-    private StateCursor Verify(List<StateRecord> taken)
+    private static ReadOnlySpan<byte> KeyOf(in StateRecord record)
     {
-        StateCursor place = cursor;
-        foreach (StateRecord record in taken)
-        {
-            ReadOnlyMemory<byte> key = KeyOf(record);
-            if (!place.Precedes(key.Span, record.At) || record.At.Sub < 0)
-            {
-                throw StateChunkCodec.Damaged($"record {record.At.Main}.{record.At.Sub} is out of order");
-            }
-
-            bool first = !place.Key.Span.SequenceEqual(key.Span);
-            bool kept =
-                record.At.Main > header.State.CompactRevision
-                || (
-                    first
-                    && !(RecordCodec.IsTombstone(record.Bytes.Span) && record.At.Main < header.State.CompactRevision)
-                );
-            if (!kept || record.At.Main > header.State.Revision || record.At.Main < 0)
-            {
-                throw StateChunkCodec.Damaged(
-                    $"record {record.At.Main}.{record.At.Sub} does not belong to a state at {header.State.Revision} that is compacted at {header.State.CompactRevision}"
-                );
-            }
-
-            place = new(key, record.At);
-        }
-
-        return place;
-    }
-
-    private static ReadOnlyMemory<byte> KeyOf(StateRecord record)
-    {
+        ReadOnlySpan<byte> bytes = record.Bytes.Span;
         try
         {
-            ReadOnlyMemory<byte> key = RecordStub.Is(record.Bytes.Span)
-                ? record.Bytes[RecordCodec.HeaderBytes..^RecordStub.TailBytes]
-                : RecordCodec.Read(record.At, record.Bytes).Key;
-            return key.IsEmpty
-                ? throw StateChunkCodec.Damaged($"record {record.At.Main}.{record.At.Sub} has an empty key")
-                : key;
+            // A head or a piece has no value, and is refused.
+            _ = RecordStub.Is(bytes) ? default : RecordCodec.Value(record.At, bytes);
+            return RecordCodec.ReadHeader(record.At, bytes).Key;
         }
         catch (LoomException exception)
         {
             throw StateChunkCodec.Damaged(exception.Message);
         }
-    }
-
-    private void Take(in StateRecord record)
-    {
-        RecordHeader pair = RecordCodec.ReadHeader(record.At, record.Bytes.Span);
-        if (!cursor.Key.Span.SequenceEqual(pair.Key))
-        {
-            EndKey();
-        }
-
-        sink.Take(record);
-
-        // The chunk does not live as long as the place.
-        cursor = new(versions.Count > 0 ? cursor.Key : pair.Key.ToArray(), record.At);
-        KeyVersion version = new(
-            record.At,
-            pair.IsTombstone,
-            pair.Create,
-            pair.Version,
-            RecordPieces.MarkOf(record.At, record.Bytes.Span)
-        );
-        sums = sums.With(version.Mark);
-        versions.Add(version);
-    }
-
-    private void EndKey()
-    {
-        if (versions.Count == 0)
-        {
-            return;
-        }
-
-        sink.EndKey(cursor.Key.Span, CollectionsMarshal.AsSpan(versions));
-        liveKeys += versions[^1].IsDeleted ? 0 : 1;
-        versions.Clear();
     }
 }

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Loom.Raft;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
@@ -6,7 +5,7 @@ using Loom.Store.State;
 namespace Loom.Store.Snapshots;
 
 /// <summary>
-/// The state at one revision, read in key order while the applier goes on. It holds no copy and no old tree: versions
+/// The state at one revision, read in the order of the disk while the applier goes on. It holds no copy: versions
 /// above its revision are passed over, and nothing at or below it goes as long as it is open, because compaction waits
 /// (<see cref="OpenCaptures"/>). Its reads wait for no reader of the applier's.
 /// </summary>
@@ -17,12 +16,9 @@ internal sealed class StateSnapshot(
     Action<StateSnapshot> close
 ) : IStateSnapshot
 {
-    // Records that are read from a disk together.
-    private const int PageRecords = 256;
-
-    private readonly List<RecordKey> page = new(PageRecords);
-    private readonly List<StateRecord> taken = [];
-    private readonly ReadOnlyMemory<byte>[] found = new ReadOnlyMemory<byte>[PageRecords];
+    private readonly ReadPlan plan = new(generation, header.State);
+    private readonly RecordWindow window = new();
+    private readonly StateChunkCodec chunk = new();
     private string? ended;
     private byte[]? encoded;
 
@@ -37,17 +33,18 @@ internal sealed class StateSnapshot(
     public StateChunk? Read(ReadOnlyMemory<byte> after, int maxBytes)
     {
         ThrowIfEnded();
-        if (!StateCursor.TryDecode(after, out StateCursor cursor))
+        if (StateCursor.Decode(after.Span) is not { } cursor || !WasReached(cursor))
         {
             throw RaftException.Corruption(
                 "The place after which a state is to be read is not one that it gave. Begin it again."
             );
         }
 
-        taken.Clear();
+        chunk.Begin(after.Span);
+        StateCursor? end;
         try
         {
-            cursor = Take(cursor, maxBytes - StateChunkCodec.EmptyBytes(after));
+            end = cursor.Block == StateCursor.Planning ? Plan(cursor, maxBytes) : Take(cursor, maxBytes);
         }
         catch (LoomException exception)
         {
@@ -57,7 +54,7 @@ internal sealed class StateSnapshot(
 
         // Trimming begins only after it was ended: what was read before that is whole.
         ThrowIfEnded();
-        return taken.Count == 0 ? null : StateChunkCodec.Encode(after, taken, cursor.Encode());
+        return end is { } reached ? chunk.End(reached.Encode()) : null;
     }
 
     /// <summary>Any thread: what it captured may go from now on.</summary>
@@ -69,45 +66,53 @@ internal sealed class StateSnapshot(
         close(this);
     }
 
-    /// <summary>Takes records until they fill what is left, but at least one; returns where it ends.</summary>
-    private StateCursor Take(StateCursor cursor, int left)
+    private bool WasReached(StateCursor cursor) =>
+        cursor.Block == StateCursor.Planning ? cursor.Next <= plan.Steps : plan.IsComplete;
+
+    /// <summary>Each step but the last one gives a chunk without records. So the receiver hears of this member meanwhile.</summary>
+    private StateCursor? Plan(StateCursor cursor, int maxBytes)
     {
-        while (true)
+        if (cursor.Next == plan.Steps && !plan.IsComplete)
         {
-            Collector collector = new(page, Math.Clamp(left / AverageBytes(), 1, PageRecords));
-            page.Clear();
-            generation.Index.VisitVersions(
-                cursor.Key.Span,
-                cursor.At,
-                header.State.CompactRevision,
-                header.State.Revision,
-                ref collector,
-                header.State.Import?.NextSub - 1 ?? int.MaxValue
-            );
-            Span<RecordKey> keys = CollectionsMarshal.AsSpan(page);
-            generation.Records.ReadMany(keys, found.AsSpan(0, keys.Length));
-            for (int i = 0; i < keys.Length; i++)
-            {
-                ReadOnlyMemory<byte> record = found[i].IsEmpty ? throw Missing(keys[i]) : found[i];
-                left -= StateChunkCodec.RecordBytes(record);
-                if (left < 0 && taken.Count > 0)
-                {
-                    return cursor;
-                }
-
-                taken.Add(new(keys[i], record));
-                cursor = new(record.Slice(RecordCodec.HeaderBytes, RecordCodec.Key(record.Span).Length), keys[i]);
-            }
-
-            if (keys.Length < collector.Limit || left <= 0)
-            {
-                return cursor;
-            }
+            plan.Step();
         }
+
+        return plan.IsComplete && cursor.Next + 1 >= plan.Steps
+            ? Take(new(0, 0), maxBytes)
+            : cursor with
+            {
+                Next = cursor.Next + 1,
+            };
     }
 
-    private int AverageBytes() =>
-        header.Content.Records == 0 ? 1 : (int)Math.Clamp(EstimatedBytes / header.Content.Records, 1, 1 << 20);
+    /// <summary>Takes records until they fill the chunk, but at least one. Returns where it ends; null: none is left.</summary>
+    private StateCursor? Take(StateCursor cursor, int maxBytes)
+    {
+        int empty = chunk.Bytes;
+        for ((int block, int next) = cursor; block < plan.Blocks; block++, next = 0)
+        {
+            ReadOnlySpan<PlannedRecord> records = plan.RecordsOf(block, out long start);
+            for (; next < records.Length; next++)
+            {
+                // A full chunk ends before the next record is read, which may be large.
+                if (chunk.Bytes > empty && chunk.Bytes >= maxBytes)
+                {
+                    return new(block, next);
+                }
+
+                RecordKey version = records[next].At;
+                ReadOnlyMemory<byte> record = generation.Records.Read(version, start + records[next].Offset, window);
+                if (chunk.Bytes > empty && chunk.Bytes + StateChunkCodec.RecordOverheadBytes + record.Length > maxBytes)
+                {
+                    return new(block, next);
+                }
+
+                chunk.Add(new(version, record.IsEmpty ? throw Missing(version) : record, records[next].IsNewest));
+            }
+        }
+
+        return chunk.Bytes > empty ? new(plan.Blocks, 0) : null;
+    }
 
     private void ThrowIfEnded()
     {
@@ -128,15 +133,4 @@ internal sealed class StateSnapshot(
     }
 
     private static LoomException Missing(RecordKey at) => RecordCodec.Malformed(at, "is gone");
-
-    private readonly struct Collector(List<RecordKey> found, int limit) : IVersionVisitor
-    {
-        public int Limit => limit;
-
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at)
-        {
-            found.Add(at);
-            return found.Count < limit;
-        }
-    }
 }

@@ -6,13 +6,13 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.State;
 
 /// <summary>
-/// Rebuilds the index from the records of a checkpoint, whatever their order. Records that compaction made unreachable
+/// Rebuilds the index from the records of a checkpoint or a snapshot, whatever their order. Records that compaction made unreachable
 /// may still be among them, or not: per key the result is what compaction at the compacted revision leaves (S2), so
 /// that it does not depend on what was trimmed before.
 /// </summary>
 /// <remarks>
 /// Fresh memory is most of what a start costs. So the newest change of a key is kept at once in the entry that the index
-/// will use. Until <see cref="Finish"/>, <see cref="KeyEntry.Older"/> leads to the key's other changes in a list here.
+/// will use. Until <see cref="Finish"/>, <see cref="KeyState.Older"/> leads to the key's other changes in a list here.
 /// </remarks>
 internal sealed class IndexRebuild : IRecordRebuild
 {
@@ -23,13 +23,12 @@ internal sealed class IndexRebuild : IRecordRebuild
 
     private readonly long revision;
     private readonly long compactRevision;
-    private readonly ContentSums expected;
+    private readonly ContentSums named;
     private readonly AllLeases leases;
-    private readonly FoundKeys keys;
     private readonly Dictionary<int, long> leaseOfKey = [];
     private readonly List<LoadedChange> older = [];
     private readonly List<LoadedChange> gathered = [];
-    private readonly KeyIndex.Loader loader = new();
+    private readonly KeyIndex.Loader loader;
     private readonly List<(ReadOnlyMemory<byte> Key, long Lease)> attached = [];
     private readonly SortedDictionary<RecordKey, int> pieces = [];
     private readonly List<Arrival> arrivals = new(Ahead);
@@ -42,11 +41,14 @@ internal sealed class IndexRebuild : IRecordRebuild
     public IndexRebuild(StateHeader header)
     {
         (revision, compactRevision) = (header.State.Revision, header.State.CompactRevision);
-        (expected, leases) = (header.Content, header.State.Leases);
-        keys = new FoundKeys(loader, header.LiveKeys);
+        (named, leases) = (header.Content, header.State.Leases);
+        loader = new(header.LiveKeys);
     }
 
-    public long ExpectedRecords => expected.Records;
+    /// <summary>Large records come whole, as in a snapshot, and not in pieces.</summary>
+    public bool HasWholeRecords { get; init; }
+
+    public long ExpectedRecords => named.Records;
 
     /// <summary>The index, after <see cref="Finish"/>.</summary>
     public KeyIndex Index { get; private set; } = null!;
@@ -83,7 +85,7 @@ internal sealed class IndexRebuild : IRecordRebuild
             );
         }
 
-        keys.Expect(header.Key);
+        loader.Expect(header.Key);
         arrivalKeys.Write(header.Key);
         arrivals.Add(
             new(header.Key.Length, new(at, header.IsTombstone), mark, header.Create, header.Version, header.Lease)
@@ -98,18 +100,16 @@ internal sealed class IndexRebuild : IRecordRebuild
     {
         NoteArrivals();
         List<KeyVersion> versions = [];
-        int[] order = keys.InKeyOrder();
+        ReadOnlySpan<int> order = loader.InKeyOrder();
         for (int place = 0; place < order.Length; place++)
         {
             int id = order[place];
             if (place + Ahead < order.Length)
             {
-                Prefetch.Line(in loader.Draft(order[place + Ahead]).Key);
-                Prefetch.Line(in loader.Draft(order[place + Ahead]).Mark);
-                Prefetch.Line(in KeyOf(order[place + (Ahead / 2)])[0]);
+                loader.Expect(order[place + Ahead]);
             }
 
-            ref readonly KeyEntry key = ref loader.Draft(id);
+            ref readonly KeyState key = ref loader.Draft(id);
             Gather(key);
             versions.Clear();
             for (int i = Trimmed(); i < gathered.Count; i++)
@@ -134,6 +134,15 @@ internal sealed class IndexRebuild : IRecordRebuild
         }
 
         Index = loader.Complete();
+        ContentSums expected = named;
+#if LOOM_MUTATIONS
+        if (HasWholeRecords && Raft.Diagnostics.Mutations.On("S2-forget-lease-keys"))
+        {
+            attached.Clear();
+        }
+
+        expected = HasWholeRecords && Raft.Diagnostics.Mutations.On("S5-unchecked-install") ? Content.Sums : expected;
+#endif
         if (Content.Sums != expected)
         {
             throw Damaged($"they come to {Content.Sums}, and it was {expected}");
@@ -154,6 +163,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     {
         if (
             bytes > RecordPieces.MaxWholeBytes
+            && !HasWholeRecords
             && pieces.GetValueOrDefault(at) != (1 << RecordPieces.Count(bytes - RecordCodec.HeaderBytes - keyBytes)) - 1
         )
         {
@@ -177,8 +187,8 @@ internal sealed class IndexRebuild : IRecordRebuild
     private void Note(ReadOnlySpan<byte> bytes, in Arrival record)
     {
         (KeyChange change, RecordMark mark) = (record.Change, record.Mark);
-        int id = keys.Find(bytes, out bool isNew);
-        ref KeyEntry key = ref loader.Draft(id);
+        int id = loader.Find(bytes, out bool isNew);
+        ref KeyState key = ref loader.Draft(id);
         if (!isNew && change.At.CompareTo(key.Head.At) <= 0)
         {
             key.Older = AddOlder(new LoadedChange(change, mark, key.Older));
@@ -204,10 +214,10 @@ internal sealed class IndexRebuild : IRecordRebuild
         return older.Count - 1;
     }
 
-    private ReadOnlySpan<byte> KeyOf(int id) => loader.Stored(id);
+    private ReadOnlySpan<byte> KeyOf(int id) => loader.KeyOf(id);
 
     /// <summary>The changes of a key, oldest first, each once.</summary>
-    private void Gather(in KeyEntry key)
+    private void Gather(in KeyState key)
     {
         gathered.Clear();
         gathered.Add(new LoadedChange(key.Head, key.Mark, key.Older));
@@ -244,7 +254,7 @@ internal sealed class IndexRebuild : IRecordRebuild
         gathered.RemoveRange(kept + 1, gathered.Count - kept - 1);
     }
 
-    /// <summary>How many of the oldest gathered changes compaction removes (<see cref="IKeyIndex.Compact"/>).</summary>
+    /// <summary>How many of the oldest gathered changes compaction removes (<see cref="KeyIndex.Compact"/>).</summary>
     private int Trimmed()
     {
         int keep = gathered.Count - 1;

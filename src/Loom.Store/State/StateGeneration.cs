@@ -6,7 +6,7 @@ namespace Loom.Store.State;
 /// Index and records that belong together, and what of them is published. An installed snapshot replaces it as a whole
 /// (S3): readers take one and stay in it, so none of them ever looks up a key of one state in the records of another.
 /// </summary>
-internal sealed class StateGeneration(IKeyIndex index, IRecordStore records, MachineState state, ContentSums content)
+internal sealed class StateGeneration(KeyIndex index, IRecordStore records, MachineState state, ContentSums content)
 {
     private long publishedRevision = state.Revision;
     private long publishedCompact = state.CompactRevision;
@@ -18,7 +18,7 @@ internal sealed class StateGeneration(IKeyIndex index, IRecordStore records, Mac
     private long bytesHeld = content.Bytes;
     private volatile bool condemned;
 
-    public IKeyIndex Index => index;
+    public KeyIndex Index => index;
 
     public IRecordStore Records => records;
 

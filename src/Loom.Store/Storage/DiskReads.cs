@@ -40,37 +40,39 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
     public void LeaveIfAsynchronous() => ColdReads.ThrowIfAsynchronous(PostWaiter);
 
     /// <summary>Begins a read that may wait for the disk. The caller has at most 64 of them under way.</summary>
-    /// <exception cref="ObjectDisposedException">The store is closed.</exception>
-    public Task<FoundRecord> Begin(long address)
-    {
-        LeaveIfAsynchronous();
-        TaskCompletionSource<FoundRecord> done = new();
-        threads.Post(() =>
+    /// <exception cref="LoomException">Stopped: the store is closed.</exception>
+    public Task<FoundRecord> Begin(long address) => Begin(address, () =>
         {
             FoundRecord found = new(null);
+            Read(address, ref found, mayWait: true);
+            return found;
+        });
+
+    /// <summary>Reads bytes of one page, and waits for them. What cannot be read keeps its content: the caller verifies it.</summary>
+    public void Read(long address, Memory<byte> target)
+    {
+        if (BeforeRead is not null || !Read(mayWait: false))
+        {
+            Await(Begin(address, () => Read(mayWait: true)));
+        }
+
+        bool Read(bool mayWait)
+        {
             try
             {
-                BeforeRead?.Invoke();
-                Read(address, ref found, mayWait: true);
+                return files.Find((int)(address / segmentBytes)) is not { } file
+                    || Fill(file, address % segmentBytes, target.Span, mayWait) >= 0;
             }
-            catch (IOException e) when (OpenProblem.Of(e) is null)
+            catch (ObjectDisposedException)
             {
-                // The disk says that these bytes are gone. That is damage like any other.
-                found = new(null);
+                // The file was deleted or closed meanwhile.
+                return true;
             }
-            catch (IOException e)
-            {
-                errors.Report(new IOException($"read {files.Describe(address)}: {e.Message}", e));
-            }
-
-            Interlocked.Increment(ref ended);
-            done.SetResult(found);
-        });
-        return done.Task;
+        }
     }
 
     /// <exception cref="LoomException">Failed: the disk hangs, or has failed.</exception>
-    public FoundRecord Await(Task<FoundRecord> read)
+    public T Await<T>(Task<T> read)
     {
         long before = Volatile.Read(ref ended);
 #pragma warning disable VSTHRD002, RS0030 // A thread of our own completes it, and a local read is synchronous.
@@ -96,6 +98,47 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
         // A waiter is a caller like any other, so the files need not wait for its end.
         _ = waiters.Stop(0);
         return threads.Stop(untilTicks);
+    }
+
+    private Task<T> Begin<T>(long address, Func<T> read)
+        where T : struct
+    {
+        LeaveIfAsynchronous();
+        TaskCompletionSource<T> done = new();
+        try
+        {
+            threads.Post(() => done.SetResult(Run(address, read)));
+        }
+        catch (ObjectDisposedException)
+        {
+            throw Refusals.Closed();
+        }
+
+        return done.Task;
+    }
+
+    private T Run<T>(long address, Func<T> read)
+        where T : struct
+    {
+        try
+        {
+            BeforeRead?.Invoke();
+            return read();
+        }
+        catch (IOException e)
+        {
+            // Else the disk says that these bytes are gone. That is damage like any other.
+            if (OpenProblem.Of(e) is not null)
+            {
+                errors.Report(new IOException($"read {files.Describe(address)}: {e.Message}", e));
+            }
+
+            return default;
+        }
+        finally
+        {
+            Interlocked.Increment(ref ended);
+        }
     }
 
     private void PostWaiter(Action read)

@@ -62,6 +62,7 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
         device = new(Path.Combine(directory, FileName), options, errors);
         FasterCommits commits = new();
         store = new(Settings(commits));
+        GivenBackBytes = ClearedPages.GiveBack(store, device.PageBytes);
         memory = new(store.Log, device.PageBytes);
         addresses = from?.Load.Addresses ?? new(device.PageBytes) { Begin = store.Log.BeginAddress };
         if (from is not null)
@@ -127,6 +128,9 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     /// FASTER's header, the key, the length, the checksum, and what rounding up to eight adds on average.
     /// </remarks>
     public int RecordOverheadBytes => 8 + 16 + 4 + LoggedRecord.ChecksumBytes + 4;
+
+    /// <summary>For tests: see <see cref="ClearedPages"/>.</summary>
+    internal long GivenBackBytes { get; }
 
     internal RecordDevice Device => device;
 
@@ -275,6 +279,10 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results) =>
         reads.ReadMany(keys, results);
 
+    public long PlaceOf(RecordKey key) => addresses.Find(key);
+
+    public ReadOnlyMemory<byte> Read(RecordKey key, long place, RecordWindow window) => reads.Read(key, place, window);
+
     public bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed)
     {
         errors.ThrowIfAny();
@@ -356,12 +364,6 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     {
         scrub.Hasten();
         return repairs.Read(at, address);
-    }
-
-    public void Remove(RecordKey key)
-    {
-        // The index is the only authority on what is live; FASTER's own deletes are not used. The bytes go when their
-        // page is given back (RecordReclaim).
     }
 
     /// <summary>

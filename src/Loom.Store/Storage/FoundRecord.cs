@@ -7,16 +7,16 @@ namespace Loom.Store.Storage;
 /// <param name="buffer">Takes the record if it fits; null: it gets an array of its own.</param>
 internal struct FoundRecord(byte[]? buffer)
 {
-    private const int Damaged = -1;
-
     private byte[]? bytes = buffer;
-    private int length = Damaged;
+
+    // 0: nothing that could be a record was found.
+    private int length;
     private uint checksum;
 
     public readonly Memory<byte> Record => new(bytes, 0, length);
 
     public readonly bool IsIntact(RecordKey key) =>
-        length != Damaged && RecordChecksum.Of(key, bytes.AsSpan(0, length)) == checksum;
+        length > 0 && RecordChecksum.Of(key, bytes.AsSpan(0, length)) == checksum;
 
     /// <summary>Copies what there is of a record. Its length may be damaged, so it is believed within bounds only.</summary>
     /// <param name="logged">The log from the record's address on.</param>
@@ -25,13 +25,9 @@ internal struct FoundRecord(byte[]? buffer)
     public Span<byte> Take(ReadOnlySpan<byte> logged, int room)
     {
         const int Offset = LoggedRecord.RecordOffset;
-        length =
-            logged.Length < Offset
-                ? Damaged
-                : BinaryPrimitives.ReadInt32LittleEndian(logged[LoggedRecord.SizeOffset..]) - sizeof(uint);
-        if (length < 0 || length > Math.Min(FasterRecordStore.MaxRecordBytes, room - Offset))
+        length = LoggedRecord.RecordBytes(logged, room);
+        if (length == 0)
         {
-            length = Damaged;
             return [];
         }
 

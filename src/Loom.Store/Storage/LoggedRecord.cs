@@ -28,10 +28,13 @@ internal static class LoggedRecord
     public const int Alignment = 8;
 
     /// <summary>Bytes of the record at the front of what is left of a page, by its header. 0: that is no header.</summary>
-    public static int RecordBytes(ReadOnlySpan<byte> rest)
+    public static int RecordBytes(ReadOnlySpan<byte> rest) => RecordBytes(rest, rest.Length);
+
+    /// <summary>As above, where only a part of those <paramref name="room"/> bytes is at hand.</summary>
+    public static int RecordBytes(ReadOnlySpan<byte> rest, int room)
     {
         int size = rest.Length < RecordOffset ? 0 : BinaryPrimitives.ReadInt32LittleEndian(rest[SizeOffset..]);
-        int most = Math.Min(FasterRecordStore.MaxRecordBytes, rest.Length - RecordOffset);
+        int most = Math.Min(FasterRecordStore.MaxRecordBytes, room - RecordOffset);
         return size > ChecksumBytes && size - ChecksumBytes <= most ? size - ChecksumBytes : 0;
     }
 

@@ -40,8 +40,27 @@ internal sealed unsafe class MemoryPages(LogAccessor<StoredKey, SpanByte> log, i
             return false;
         }
 
-        int room = pageBytes - (int)(address & (pageBytes - 1));
-        found.Take(new ReadOnlySpan<byte>(PointerTo(address), room), room);
+        found.Take(new ReadOnlySpan<byte>(PointerTo(address), RoomAt(address)), RoomAt(address));
+        return IsStillThere(address);
+    }
+
+    /// <summary>Copies bytes of one page. False: they are only in the files.</summary>
+    public bool TryCopy(long address, Span<byte> target)
+    {
+        if (address < log.HeadAddress)
+        {
+            return false;
+        }
+
+        new ReadOnlySpan<byte>(PointerTo(address), RoomAt(address))[..target.Length].CopyTo(target);
+        return IsStillThere(address);
+    }
+
+    /// <summary>Bytes from an address to the end of its page.</summary>
+    public int RoomAt(long address) => pageBytes - (int)(address & (pageBytes - 1));
+
+    private bool IsStillThere(long address)
+    {
         Volatile.ReadBarrier();
         bool isStillThere = address >= log.HeadAddress;
         GC.KeepAlive(log);

@@ -57,6 +57,9 @@ internal sealed class RecordAddresses
         }
     }
 
+    /// <summary>The writer: no record above this one was ever set.</summary>
+    public RecordKey Greatest { get; private set; } = RecordKey.BeforeAll;
+
     /// <summary>How many records stand in the page of an address.</summary>
     public int CountInPage(long address) => pages.Of(address);
 
@@ -141,6 +144,7 @@ internal sealed class RecordAddresses
         (long id, ushort sub) = Split(key);
         ulong hash = Hash(id, sub);
         int part = PartOf(hash);
+        Greatest = key.CompareTo(Greatest) > 0 ? key : Greatest;
         ref int count = ref used[(part * Group) + PlaceOf(id, sub)];
         if (count >= parts[part].Length / Group * 4 / 5)
         {

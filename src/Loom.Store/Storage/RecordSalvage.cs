@@ -29,14 +29,6 @@ internal sealed class RecordSalvage(IEnumerable<string> directories) : IRecordRe
             : !record.IsEmpty;
     }
 
-    public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results)
-    {
-        for (int i = 0; i < keys.Length; i++)
-        {
-            results[i] = TryRead(keys[i], out ReadOnlyMemory<byte> record) ? record : default;
-        }
-    }
-
     /// <summary>Shows a rebuild the records that its own files lack. The sums of its checkpoint decide whether they fit.</summary>
     public void AddMissing(MachineState state, IRecordRebuild rebuild, RecordAddresses own)
     {

@@ -20,7 +20,11 @@ internal sealed class RecordWriter(
     public void Append(RecordKey key, ReadOnlySpan<byte> record)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(record.Length, RecordPieces.MaxBytes, nameof(record));
-        if (addresses.Find(key) != 0 && reads.TryRead(key, out ReadOnlyMemory<byte> known))
+        if (
+            key.CompareTo(addresses.Greatest) <= 0
+            && addresses.Find(key) != 0
+            && reads.TryRead(key, out ReadOnlyMemory<byte> known)
+        )
         {
             // Replaying a revision writes nothing; other bytes under a revision would be a second truth.
             if (!known.Span.SequenceEqual(record))

@@ -28,14 +28,6 @@ internal sealed class StoredRecords(RecordLoad? load, RecordSalvage copies) : IR
             : !record.IsEmpty;
     }
 
-    public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results)
-    {
-        for (int i = 0; i < keys.Length; i++)
-        {
-            results[i] = TryRead(keys[i], out ReadOnlyMemory<byte> record) ? record : default;
-        }
-    }
-
     public void Remove(RecordKey key) => appended.Remove(key);
 
     public void Dispose() { }

@@ -1,4 +1,3 @@
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;
@@ -23,6 +22,9 @@ internal sealed class VerifiedReads(
     /// <summary>Reads of one caller that wait for the disk together.</summary>
     private const int Width = 64;
 
+    /// <summary>What a reader in the order of the disk fetches at once.</summary>
+    private const int WindowBytes = 256 << 10;
+
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => TryRead(key, null, out record);
 
     public bool TryRead(RecordKey key, byte[]? buffer, out ReadOnlyMemory<byte> record)
@@ -39,7 +41,7 @@ internal sealed class VerifiedReads(
         FoundRecord found = new(buffer);
         if (!TryReadAtOnce(address, ref found))
         {
-            found = disk.Await(Begin(address));
+            found = disk.Await(disk.Begin(address));
         }
 
         return TryComplete(key, address, found, out record);
@@ -63,6 +65,40 @@ internal sealed class VerifiedReads(
         }
     }
 
+    /// <inheritdoc/>
+    /// <remarks>
+    /// A record never changes, so an intact copy at its old place is as good as any. All else takes the usual way, which
+    /// repairs damage and joins pieces.
+    /// </remarks>
+    public ReadOnlyMemory<byte> Read(RecordKey key, long place, RecordWindow window)
+    {
+        errors.ThrowIfEnded();
+        int room = memory.RoomAt(place);
+        if (place != 0 && window.At(place).Length < LoggedRecord.RecordOffset)
+        {
+            Fill(place, window.MoveTo(place, Math.Min(room, WindowBytes)));
+        }
+
+        int length = LoggedRecord.RecordOffset + LoggedRecord.RecordBytes(window.At(place).Span, room);
+        if (place != 0 && window.At(place).Length < length)
+        {
+            // With the header behind it: the next record may be as large.
+            Fill(
+                place,
+                window.MoveTo(place, Math.Min(room, Math.Max(WindowBytes, length + 2 * LoggedRecord.RecordOffset)))
+            );
+        }
+
+        ReadOnlyMemory<byte> logged = window.At(place);
+        return LoggedRecord.IsIntact(logged.Span)
+            && LoggedRecord.KeyOf(logged.Span) == key
+            && logged.Slice(LoggedRecord.RecordOffset, LoggedRecord.RecordBytes(logged.Span)) is var whole
+            && RecordCodec.LayoutOf(whole.Span) == RecordCodec.Layout
+                ? whole
+            : TryRead(key, out ReadOnlyMemory<byte> record) ? record
+            : default;
+    }
+
     /// <summary>What is stored under a key, from the memory or else from its file. False: neither has it intact.</summary>
     public bool TryReadIntact(RecordKey key, out ReadOnlyMemory<byte> stored)
     {
@@ -71,7 +107,7 @@ internal sealed class VerifiedReads(
         FoundRecord found = new(null);
         if (address != 0 && !(TryReadAtOnce(address, ref found) && found.IsIntact(key)))
         {
-            found = disk.Await(Begin(address));
+            found = disk.Await(disk.Begin(address));
         }
 
         stored = found.IsIntact(key) && !RecordStub.Is(found.Record.Span) ? found.Record : default;
@@ -94,7 +130,7 @@ internal sealed class VerifiedReads(
             }
             else
             {
-                (waiting ??= new Task<FoundRecord>?[keys.Length])[i] = Begin(places[i]);
+                (waiting ??= new Task<FoundRecord>?[keys.Length])[i] = disk.Begin(places[i]);
             }
         }
 
@@ -107,20 +143,16 @@ internal sealed class VerifiedReads(
         }
     }
 
-    private bool TryReadAtOnce(long address, ref FoundRecord found) =>
-        memory.TryCopy(address, ref found) || disk.TryReadCached(address, ref found);
-
-    private Task<FoundRecord> Begin(long address)
+    private void Fill(long address, Memory<byte> target)
     {
-        try
+        if (!memory.TryCopy(address, target.Span))
         {
-            return disk.Begin(address);
-        }
-        catch (ObjectDisposedException)
-        {
-            throw Refusals.Closed();
+            disk.Read(address, target);
         }
     }
+
+    private bool TryReadAtOnce(long address, ref FoundRecord found) =>
+        memory.TryCopy(address, ref found) || disk.TryReadCached(address, ref found);
 
     /// <summary>Verifies what was found, and joins its pieces.</summary>
     private bool TryComplete(RecordKey key, long address, in FoundRecord found, out ReadOnlyMemory<byte> record)

@@ -353,7 +353,7 @@ internal static class WatchHistory
 
         public RecordKey Last { get; private set; }
 
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at)
+        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
         {
             if (!range.Contains(key))
             {

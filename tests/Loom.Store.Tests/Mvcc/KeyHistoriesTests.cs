@@ -25,9 +25,9 @@ internal sealed class KeyHistoriesTests
     {
         foreach (int count in new[] { 1, 2, 1024, 1025, 1026, 2049, 5000 })
         {
-            KeyIndex.Loader loader = new();
+            KeyIndex.Loader loader = new(0);
             loader.Add(
-                Hot,
+                loader.Find(Hot, out _),
                 [.. Enumerable.Range(1, count).Select(i => new KeyVersion(new(i, 0), false, 1, i, default))]
             );
             KeyIndex index = loader.Complete();
@@ -119,13 +119,12 @@ internal sealed class KeyHistoriesTests
     private static int CompactAll(KeyIndex index, long revision, int budget)
     {
         int all = 0;
-        byte[]? cursor = null;
         List<RecordKey> removed = [];
         bool done;
         do
         {
             removed.Clear();
-            done = index.Compact(revision, ref cursor, budget, removed);
+            done = index.Compact(revision, budget, removed);
             Assert.That(
                 removed,
                 Has.Count.LessThanOrEqualTo(budget + KeyHistories.PageLength + 1),
@@ -140,7 +139,7 @@ internal sealed class KeyHistoriesTests
     {
         public int Seen;
 
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at)
+        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
         {
             Seen++;
             return true;

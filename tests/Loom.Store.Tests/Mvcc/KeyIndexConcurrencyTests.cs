@@ -84,8 +84,7 @@ public sealed class KeyIndexConcurrencyTests
         long at = head - 50;
         Volatile.Write(ref compacted, at);
         List<RecordKey> removed = [];
-        byte[]? cursor = null;
-        while (!index.Compact(at, ref cursor, 100, removed))
+        while (!index.Compact(at, 100, removed))
         {
             Write();
         }

@@ -99,6 +99,71 @@ public sealed class KeyIndexTests
     }
 
     [Test]
+    public void Loaded_keys_keep_their_entries_and_are_sorted_however_many_were_expected(
+        [Values(0, 4096, 100_000)] int expected
+    )
+    {
+        string[] names = [.. Enumerable.Range(0, 4096).Select(i => $"all/{i % 7}/the same for long/{i}")];
+        new Random(1).Shuffle(names);
+        KeyIndex.Loader loader = new(expected);
+        int[] entries =
+        [
+            .. names.Select(name => loader.Find(Key(name), out bool isNew) is var entry && isNew ? entry : -1),
+        ];
+        Assert.That(
+            names.Select(name => (loader.Find(Key(name), out bool isNew), isNew)),
+            Is.EqualTo(entries.Select(entry => (entry, false)))
+        );
+        Assert.That(
+            loader.InKeyOrder().ToArray().Select(entry => Encoding.UTF8.GetString(loader.KeyOf(entry))),
+            Is.EqualTo(names.Order(StringComparer.Ordinal))
+        );
+    }
+
+    [Test]
+    public void Keys_of_every_size_are_found_and_give_their_memory_back()
+    {
+        KeyIndex index = new();
+        byte[][] keys =
+        [
+            .. ((int[])[1, 8, 9, 456, 457, 4040, 4041, 262_088, 262_089, 1_500_000]).Select(n =>
+                Key(new string('k', n))
+            ),
+        ];
+        long revision = 1,
+            bytes = 0;
+        for (int round = 0; round < 3; round++)
+        {
+            Array.ForEach(keys, key => index.Put(key, new(++revision, 0), revision, 1));
+            index.Publish();
+            Collector all = new([], int.MaxValue);
+            index.Visit([], [], revision, ref all);
+            Assert.That(all.Seen.Select(one => one.Key.Length), Is.EqualTo(keys.Select(key => key.Length)));
+            Assert.That(keys.Select(key => Find(index, key, revision)), Is.EqualTo(all.Seen.Select(one => one.At)));
+            Array.ForEach(keys, key => index.Delete(key, new(++revision, 0)));
+            CompactAll(index, ++revision, 100);
+            bytes = round == 0 ? index.SlabBytes : bytes;
+            Assert.That(index.SlabBytes, Is.EqualTo(bytes));
+        }
+    }
+
+    /// <summary>The sums of the published tree are older than the entries, which change in place.</summary>
+    [Test]
+    public void A_count_does_not_see_what_is_not_published()
+    {
+        KeyIndex index = new();
+        for (int i = 1; i <= 200; i++)
+        {
+            index.Put(Key($"a{i:D4}"), new(i, 0), i, 1);
+        }
+
+        index.Publish();
+        index.Delete(Key("a0003"), new(201, 0));
+        index.Delete(Key("a0100"), new(201, 1));
+        Assert.That(index.Count(Key("a0002"), Key("a0199"), 200), Is.EqualTo(197));
+    }
+
+    [Test]
     public void A_reader_in_the_middle_of_a_walk_holds_back_reuse()
     {
         KeyIndex index = new();
@@ -283,8 +348,7 @@ public sealed class KeyIndexTests
     private static List<RecordKey> CompactAll(KeyIndex index, long revision, int budget)
     {
         List<RecordKey> removed = [];
-        byte[]? cursor = null;
-        while (!index.Compact(revision, ref cursor, budget, removed)) { }
+        while (!index.Compact(revision, budget, removed)) { }
 
         return removed;
     }

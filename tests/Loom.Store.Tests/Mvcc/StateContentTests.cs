@@ -47,10 +47,10 @@ internal sealed class StateContentTests
         // Above 48 * 48 keys there are three levels, and each number ends with other nodes half empty.
         foreach (int count in new[] { 0, 1, 47, 48, 49, 2303, 2304, 2305, 9001 })
         {
-            KeyIndex.Loader loader = new();
+            KeyIndex.Loader loader = new(0);
             for (int i = 0; i < count; i++)
             {
-                loader.Add(Name(i), [new(new(i + 1, 0), false, i + 1, 1, default)]);
+                loader.Add(loader.Find(Name(i), out _), [new(new(i + 1, 0), false, i + 1, 1, default)]);
             }
 
             KeyIndex index = loader.Complete();
@@ -102,7 +102,6 @@ internal sealed class StateContentTests
         private readonly List<RecordKey> removed = [];
         private KeyIndex index = new();
         private StateContent content = new();
-        private byte[]? cursor;
         private long revision = 1;
         private long compacted = -1;
         private long trimming = -1;
@@ -124,7 +123,6 @@ internal sealed class StateContentTests
                         compacted = Math.Max(compacted, revision - (number % 10));
                         content.Compact(compacted);
                         trimming = compacted;
-                        cursor = null;
                         break;
                     case 3:
                         for (int i = 0; i < number % 40; i++)
@@ -137,7 +135,7 @@ internal sealed class StateContentTests
                         index.Publish();
                         if (trimming >= 0)
                         {
-                            index.Compact(trimming, ref cursor, 1 + (number % 4), removed);
+                            index.Compact(trimming, 1 + (number % 4), removed);
                         }
 
                         break;
@@ -149,7 +147,7 @@ internal sealed class StateContentTests
 
         public void Reload()
         {
-            KeyIndex.Loader loader = new();
+            KeyIndex.Loader loader = new(0);
             ContentLoader sums = new();
             foreach ((byte[] key, KeyIndexModel.Change[] versions) in model.State(compacted, revision))
             {
@@ -157,7 +155,7 @@ internal sealed class StateContentTests
                 [
                     .. versions.Select(v => new KeyVersion(v.At, v.IsDeleted, v.Create, v.Version, Mark(v.At, key))),
                 ];
-                loader.Add(key, loaded);
+                loader.Add(loader.Find(key, out _), loaded);
                 sums.Add(loaded);
             }
 
@@ -255,7 +253,7 @@ internal sealed class StateContentTests
     {
         public List<(byte[] Key, RecordKey At)> Seen => seen;
 
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at)
+        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
         {
             seen.Add((key.ToArray(), at));
             return seen.Count < limit;

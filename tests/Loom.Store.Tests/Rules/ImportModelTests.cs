@@ -95,9 +95,13 @@ internal sealed class ImportModelTests
     private static IEnumerable<ImportedRecord> RecordsOf(LoomStateMachine source)
     {
         using IStateSnapshot snapshot = Capture(source);
-        foreach (
-            StateRecord record in snapshot.Read(default, 1 << 20) is { } all ? StateChunkCodec.Decode(all, default) : []
-        )
+        List<StateRecord> records = [];
+        if (snapshot.Read(default, 1 << 20) is { } all)
+        {
+            StateChunkCodec.Decode(all, default, records);
+        }
+
+        foreach (StateRecord record in records)
         {
             KeyValue pair = RecordCodec.Read(record.At, record.Bytes);
             yield return new(

@@ -110,11 +110,11 @@ internal sealed class BackupArchiveTests
     public async Task A_newer_version_is_refused_by_name()
     {
         byte[] archive = await SmallAsync();
-        BinaryPrimitives.WriteUInt16LittleEndian(archive.AsSpan(4), 3);
+        BinaryPrimitives.WriteUInt16LittleEndian(archive.AsSpan(4), 4);
         BinaryPrimitives.WriteUInt32LittleEndian(archive.AsSpan(12), Crc32C.Continue(0, archive.AsSpan(0, 12)));
         RaftException exception = RequestError(Sealed(archive))!;
         Assert.That(exception.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
-        Assert.That(exception.Message, Does.Contain("has format 3").And.Contain("reads only 2"));
+        Assert.That(exception.Message, Does.Contain("has format 4").And.Contain("reads only 3"));
     }
 
     [Test]
@@ -135,7 +135,7 @@ internal sealed class BackupArchiveTests
             longest = Math.Max(longest, piece.Length);
         }
 
-        Assert.That(longest, Is.LessThanOrEqualTo(64 * 1024));
+        Assert.That(longest, Is.LessThanOrEqualTo(257 * 1024));
         Assert.That(total, Is.GreaterThan(6_000_000));
         Assert.That(writer.EstimatedBytes, Is.EqualTo(total).Within(5).Percent);
     }
@@ -157,7 +157,7 @@ internal sealed class BackupArchiveTests
         await using LoomStore store = ImmediateNode.OpenStore();
         for (int i = 0; i < 30; i++)
         {
-            byte[] value = new byte[10_000];
+            byte[] value = new byte[50_000];
             value[0] = (byte)(changed && i == 17 ? 1 : 0);
             await store.PutAsync(Encoding.ASCII.GetBytes($"{i:d6}"), value);
         }

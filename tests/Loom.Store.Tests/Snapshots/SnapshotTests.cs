@@ -257,6 +257,56 @@ internal sealed class SnapshotTests
     }
 
     [Test]
+    public void A_state_of_many_versions_is_planned_in_steps_and_can_be_resumed_after_each(
+        [Values(-20, 0, 20)] int beyondTwoSteps
+    )
+    {
+        using LoomStateMachine source = Open();
+        using LoomStateMachine target = Open();
+        int versions = (2 * ReadPlan.StepVersions) + beyondTwoSteps;
+        for (int i = 0; i < versions / 20; i++)
+        {
+            PutAll(source, i);
+        }
+
+        for (int i = 0; i < versions % 20; i++)
+        {
+            Put(source, $"single/{i}", "v");
+        }
+
+        using IStateSnapshot capture = source.CaptureSnapshot(default);
+        List<StateChunk> chunks = Read(capture, 1 << 20);
+        Assert.That(chunks.Count(chunk => chunk.Bytes.Length < 30), Is.EqualTo(versions / ReadPlan.StepVersions));
+        Assert.That(Read(capture, 1 << 20).Select(Hex), Is.EqualTo(chunks.Select(Hex)));
+        Install(target, capture.Header, chunks);
+        Assert.That(new LocalReads(target).Hash(0), Is.EqualTo(new LocalReads(source).Hash(0)));
+
+        static string Hex(StateChunk chunk) => Convert.ToHexString(chunk.Bytes.Span[..12]);
+    }
+
+    /// <summary>A restore that raises the revision keeps the records with this mark, so a test restore must check it.</summary>
+    [Test]
+    public void A_state_that_calls_an_old_value_the_newest_is_refused()
+    {
+        using LoomStateMachine source = Open();
+        Put(source, "k", "old");
+        Put(source, "k", "new");
+        (ReadOnlyMemory<byte> header, List<StateChunk> chunks) = Stream(source, 4096);
+        List<StateRecord> records = [];
+        StateChunkCodec.Decode(chunks.Single(), default, records);
+        Assert.That(records.Select(record => record.IsNewest), Is.EqualTo((bool[])[false, true]));
+
+        StateChunkCodec swapped = new();
+        swapped.Begin(default);
+        records.ForEach(record => swapped.Add(record with { IsNewest = !record.IsNewest }));
+        using LoomStateMachine target = Open();
+        Assert.That(
+            () => Install(target, header, [swapped.End(chunks[0].Cursor)]),
+            Throws.TypeOf<RaftException>().With.Message.Contains("its live keys come to")
+        );
+    }
+
+    [Test]
     public void One_installation_at_a_time_and_what_is_not_switched_to_is_given_up()
     {
         MemoryRecordStore? collected = null;
@@ -465,7 +515,7 @@ internal sealed class SnapshotTests
             chunk = capture.Read(chunk.Cursor, maxBytes)
         )
         {
-            chunks.Add(chunk);
+            chunks.Add(chunk with { Bytes = chunk.Bytes.ToArray() });
         }
 
         return chunks;

@@ -1,0 +1,122 @@
+using System.Runtime.InteropServices;
+using Loom.Store.Mvcc;
+using Loom.Store.State;
+
+namespace Loom.Store.Snapshots;
+
+/// <summary>
+/// The versions of a captured state in the order of the disk: by block of the record store, and in each block by
+/// place. It takes about 24 bytes for each. A record that moves afterwards is still found, by its key.
+/// </summary>
+/// <remarks>
+/// A walk over the index fills it in steps. So no call takes longer because the state is larger: the thread that feeds
+/// the observers makes these calls, too.
+/// </remarks>
+internal sealed class ReadPlan(StateGeneration generation, MachineState state)
+{
+    /// <summary>Versions of one step: a few milliseconds.</summary>
+    public const int StepVersions = 32_768;
+
+    private const int BlockBits = 20;
+
+    private readonly Dictionary<long, Block> gathered = [];
+    private readonly List<PlannedRecord> walked = [];
+    private Walk walk = new();
+    private Block[]? blocks;
+
+    /// <summary>Steps that are done.</summary>
+    public int Steps { get; private set; }
+
+    public bool IsComplete => blocks is not null;
+
+    /// <summary>0 until it is complete.</summary>
+    public int Blocks => blocks?.Length ?? 0;
+
+    public void Step()
+    {
+        walked.Clear();
+        walk.Found = walked;
+        generation.Index.VisitVersions(
+            walk.LastKey,
+            walk.Last,
+            state.CompactRevision,
+            state.Revision,
+            ref walk,
+            state.Import?.NextSub - 1 ?? int.MaxValue
+        );
+
+        // After the walk: without other work between them, the cache misses of these look-ups overlap.
+        foreach (ref PlannedRecord record in CollectionsMarshal.AsSpan(walked))
+        {
+            long place = generation.Records.PlaceOf(record.At);
+            ref Block? block = ref CollectionsMarshal.GetValueRefOrAddDefault(gathered, place >> BlockBits, out _);
+            block ??= new(place >> BlockBits << BlockBits);
+            block.Records.Add(record with { Offset = (int)(place - block.Start) });
+        }
+
+        Steps++;
+        blocks = walked.Count < StepVersions ? [.. gathered.Values.OrderBy(block => block.Start)] : null;
+    }
+
+    /// <summary>The records of a block. Each lies at <paramref name="start"/> plus its offset.</summary>
+    public ReadOnlySpan<PlannedRecord> RecordsOf(int number, out long start)
+    {
+        Block block = blocks![number];
+        Span<PlannedRecord> records = CollectionsMarshal.AsSpan(block.Records);
+        if (!block.IsSorted)
+        {
+            records.Sort();
+            block.IsSorted = true;
+        }
+
+        start = block.Start;
+        return records;
+    }
+
+    private sealed class Block(long start)
+    {
+        public long Start => start;
+
+        public List<PlannedRecord> Records { get; } = [];
+
+        public bool IsSorted { get; set; }
+    }
+
+    private struct Walk() : IVersionVisitor
+    {
+        public List<PlannedRecord> Found { get; set; } = [];
+
+        public byte[] LastKey { get; private set; } = [];
+
+        public RecordKey Last { get; private set; } = RecordKey.BeforeAll;
+
+        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
+        {
+            Found.Add(new(at, isNewest));
+            if (Found.Count == StepVersions)
+            {
+                (LastKey, Last) = (key.ToArray(), at);
+            }
+
+            return Found.Count < StepVersions;
+        }
+    }
+}
+
+/// <summary>A version in a <see cref="ReadPlan"/>. 16 bytes.</summary>
+internal readonly struct PlannedRecord(RecordKey at, bool isNewest) : IComparable<PlannedRecord>
+{
+    private readonly long main = at.Main;
+    private readonly int subAndNewest = (at.Sub << 1) | (isNewest ? 1 : 0);
+
+    public RecordKey At => new(main, subAndNewest >> 1);
+
+    /// <inheritdoc cref="StateRecord.IsNewest"/>
+    public bool IsNewest => (subAndNewest & 1) != 0;
+
+    /// <summary>Of its place in the block.</summary>
+    public int Offset { get; init; }
+
+    public int CompareTo(PlannedRecord other) =>
+        Offset != other.Offset ? Offset - other.Offset : At.CompareTo(other.At);
+}
