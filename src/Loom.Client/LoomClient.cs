@@ -131,11 +131,20 @@ public sealed class LoomClient : ILoomStore, IStoreView
         if (!transaction.IsReadOnly)
         {
             TransactionReads.ThrowIfInside(this);
-            StoreWrite write = new() { Txn = ClientTranslation.Request(transaction), MaxBytes = transaction.MaxBytes };
+            StoreWrite write = new()
+            {
+                Txn = ClientTranslation.Request(transaction),
+                MaxBytes = transaction.MaxBytes,
+                Adds = transaction.Success is [PutOperation { Adds: true }],
+                Losses = transaction.Losses,
+            };
             WriteResponse written = await calls
                 .WriteAsync(write, cancellationToken, transaction.History)
                 .ConfigureAwait(false);
-            return ClientTranslation.Result(written.Txn, new Revision(written.Revision), written.Deduplicated);
+            return ClientTranslation.Result(written.Txn, new Revision(written.Revision), written.Deduplicated) with
+            {
+                Sum = written.Sum,
+            };
         }
 
         if (TransactionReads.Current is { } running)

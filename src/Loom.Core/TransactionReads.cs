@@ -43,7 +43,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     public bool IsCompacted { get; private set; }
 
     /// <summary>A plain write was refused. The commit fails too, because the function may not have awaited that write.</summary>
-    public bool TriedToWrite { get; private set; }
+    public bool TriedToWrite { get; set; }
 
     /// <summary>Until the calling async method returns, its calls belong to this run, or with null to none.</summary>
     public static void Enter(TransactionReads? reads) => Running.Value = reads;
@@ -301,17 +301,13 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             }
 
             // Each write of a map without indexes asks for the same absent key, and an update for the key that it has read.
-            if (source == store && queries is [{ } only] && Set.Recall(only.Range) is { } pairs)
+            if (
+                source == store
+                && queries.Length > 0
+                && Array.TrueForAll(queries, one => Set.Recall(one.Range) is not null)
+            )
             {
-                results =
-                [
-                    new()
-                    {
-                        Revision = new Revision(Revision),
-                        Pairs = pairs,
-                        Count = pairs.Length,
-                    },
-                ];
+                results = Array.ConvertAll(queries, one => Recalled(Set.Recall(one.Range)!));
             }
         }
 
@@ -329,6 +325,14 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 
         return results;
     }
+
+    private RangeResult Recalled(KeyValue[] pairs) =>
+        new()
+        {
+            Revision = new Revision(Revision),
+            Pairs = pairs,
+            Count = pairs.Length,
+        };
 
     /// <summary>Of first reads that run side by side, one sets the revision. The others read again at that one.</summary>
     private async ValueTask<RangeResult[]> FetchPinnedAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)

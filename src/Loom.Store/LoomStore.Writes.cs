@@ -100,6 +100,7 @@ public sealed partial class LoomStore
             {
                 Revision = new Revision(response.Outcome.Revision),
                 Succeeded = response.Outcome.Branch == 1,
+                Sum = response.Outcome.Extra,
                 Deduplicated = true,
             };
     }

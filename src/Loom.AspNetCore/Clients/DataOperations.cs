@@ -135,7 +135,17 @@ internal sealed class DataOperations(ResponseBudget responses)
 
     private async ValueTask<WriteResponse> TransactAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
     {
-        Transaction transaction = TransactionOf(write.Txn, isWrite: true);
+        Transaction transaction = TransactionOf(write.Txn, isWrite: true) with { Losses = Math.Max(0, write.Losses) };
+        if (write.Adds)
+        {
+            transaction = transaction.Success is [PutOperation put]
+                ? transaction with
+                {
+                    Success = [put with { Adds = true }],
+                }
+                : throw Invalid("A transaction that adds must have one put");
+        }
+
         TransactionResult result = await WithinBudgetAsync(context, write.MaxBytes, isWrite: true, bytes =>
             caller.TransactAsync(transaction with { MaxBytes = bytes }, null, CancellationToken.None)
         );
@@ -143,6 +153,7 @@ internal sealed class DataOperations(ResponseBudget responses)
         {
             Revision = result.Revision.Number,
             Deduplicated = result.Deduplicated,
+            Sum = result.Sum,
             Txn = result.Deduplicated
                 ? new() { Succeeded = result.Succeeded }
                 : ResponseTranslation.Txn(write.Txn, result, null),

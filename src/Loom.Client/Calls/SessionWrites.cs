@@ -48,7 +48,7 @@ internal sealed class SessionWrites(CallRunner runner)
                 );
             }
 
-            using KeyOrder.Turn turn = order.Join(ClientTranslation.WrittenBy(write));
+            using KeyOrder.Turn turn = order.Join(ClientTranslation.WrittenBy(write), write.Adds);
             if (call.History.Seen.WatchesBegun is { IsCompleted: false } watches)
             {
                 await call.WaitAsync(watches).ConfigureAwait(false);

@@ -113,7 +113,11 @@ public sealed class FencedStore : ILoomKeys
     {
         ArgumentNullException.ThrowIfNull(transaction);
         RequireOutsideQueue(new NestedOperation(transaction));
-        Transaction fenced = fence.Around(transaction) with { History = transaction.History };
+        Transaction fenced = fence.Around(transaction) with
+        {
+            History = transaction.History,
+            Losses = transaction.Losses,
+        };
         TransactionResult result = await SendAsync(fenced, readOnlyConsistency, cancellationToken)
             .ConfigureAwait(false);
         if (result is { Succeeded: false, Deduplicated: true })

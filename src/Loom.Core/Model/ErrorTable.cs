@@ -286,6 +286,12 @@ internal static class ErrorTable
             "Check the id and the queue. LoomJobs.ListStepsAsync shows what the job has received."
         ),
         new(
+            LoomErrorCode.Overflow,
+            "overflow",
+            "The sum of a counter and the amount does not fit into 64 bits.",
+            "Add less, or put a smaller number first."
+        ),
+        new(
             LoomErrorCode.ImportRefused,
             "import refused",
             "The cluster has other data, or a later run of loom import has taken over, or the source's history is not consistent.",

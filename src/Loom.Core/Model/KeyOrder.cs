@@ -28,9 +28,10 @@ internal sealed class KeyOrder
     }
 
     /// <param name="written">The keys and ranges. Their bytes must never change.</param>
-    public Turn Join(List<KeyRange> written)
+    /// <param name="adds">It only adds to a number. Such writes need no order among themselves.</param>
+    public Turn Join(List<KeyRange> written, bool adds = false)
     {
-        Turn turn = new(this, written);
+        Turn turn = new(this, written) { Adds = adds };
         List<Turn>? earlier = null;
         lock (gate)
         {
@@ -53,7 +54,7 @@ internal sealed class KeyOrder
             hasKeys = keys.Count > 0;
             if (earlier is not null)
             {
-                turn.Earlier = Task.WhenAll(earlier.Select(other => other.Passed));
+                turn.Earlier = Task.WhenAll(earlier.Select(other => adds && other.Adds ? other.Earlier : other.Passed));
                 turn.EarlierEnded = Task.WhenAll(earlier.Select(other => other.Ended));
             }
         }
@@ -91,11 +92,25 @@ internal sealed class KeyOrder
 
         private bool hasPassed;
 
+        public bool Adds { get; init; }
+
         /// <summary>Completes when this write may be sent.</summary>
         public Task Earlier { get; set; } = Task.CompletedTask;
 
         /// <summary>Completes when a read would see the earlier writes, and none of them is sent again.</summary>
         public Task EarlierEnded { get; set; } = Task.CompletedTask;
+
+        /// <summary>No later write of its keys has taken a turn.</summary>
+        public bool IsLast
+        {
+            get
+            {
+                lock (order.gate)
+                {
+                    return ended is null;
+                }
+            }
+        }
 
         public Task Passed =>
             hasPassed ? Task.CompletedTask : (passed ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;

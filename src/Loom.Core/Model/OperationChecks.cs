@@ -10,6 +10,10 @@ internal static class OperationChecks
     private static readonly RequestError EmptyKey = new(LoomErrorCode.EmptyKey);
     private static readonly RequestError ValueProvided = new(LoomErrorCode.ValueProvided);
     private static readonly RequestError LeaseProvided = new(LoomErrorCode.LeaseProvided);
+    private static readonly RequestError NoAmount = new(
+        LoomErrorCode.InvalidRequest,
+        "a put that adds needs a decimal number, and no lease"
+    );
     private static readonly RequestError InvalidSort = new(LoomErrorCode.InvalidSort);
 
     public static RequestError? Check(RangeQuery query) =>
@@ -22,6 +26,8 @@ internal static class OperationChecks
             ?? (
                 put.IgnoreValue && !put.Value.IsEmpty ? ValueProvided
                 : put.IgnoreLease && put.Lease != 0 ? LeaseProvided
+                : put.Adds && (put.IgnoreValue || put.Lease != 0 || StoredNumber.Read(put.Value.Span) is null)
+                    ? NoAmount
                 : null
             );
     }

@@ -19,13 +19,19 @@ public sealed record PutOperation(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     /// <summary>Keep the current lease; the key must exist.</summary>
     public bool IgnoreLease { get; init; }
 
+    /// <summary>The value is a number that is added to the stored one (<see cref="StoredNumber"/>). The key keeps its lease.</summary>
+    internal bool Adds { get; init; }
+
+    /// <summary>What it writes depends on the stored record.</summary>
+    internal bool ReadsRecord => IgnoreValue || IgnoreLease || Adds;
+
     /// <summary>The same put: the bytes of key and value count, not where they are.</summary>
     public bool Equals(PutOperation? other) =>
         other is not null
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span)
-        && (Lease, PreviousValue, IgnoreValue, IgnoreLease)
-            == (other.Lease, other.PreviousValue, other.IgnoreValue, other.IgnoreLease);
+        && (Lease, PreviousValue, IgnoreValue, IgnoreLease, Adds)
+            == (other.Lease, other.PreviousValue, other.IgnoreValue, other.IgnoreLease, other.Adds);
 
     /// <inheritdoc/>
     public override int GetHashCode() => Bytes.Hash(Key, Bytes.Hash(Value, Lease));

@@ -22,8 +22,43 @@ public sealed record Transaction(
     internal Model.StoreHistory? History { get; init; }
 
     /// <summary>
+    /// How often its caller has lost against other writers. 0 while that is rare. No outcome depends on it, but the members
+    /// let this caller go first (X5).
+    /// </summary>
+    internal int Losses { get; init; }
+
+    /// <summary>What it may put or delete, in either branch.</summary>
+    internal List<KeyRange> Written()
+    {
+        List<KeyRange> written = new(Success.Count);
+        AddWritten(Success, written);
+        AddWritten(Failure, written);
+        return written;
+    }
+
+    /// <summary>
     /// True when neither branch can write: such a transaction needs no log entry. A nested one counts as a write, as in
     /// etcd.
     /// </summary>
     public bool IsReadOnly => Success.All(o => o is RangeOperation) && Failure.All(o => o is RangeOperation);
+
+    private static void AddWritten(IReadOnlyList<Operation> branch, List<KeyRange> written)
+    {
+        for (int i = 0; i < branch.Count; i++)
+        {
+            switch (branch[i])
+            {
+                case PutOperation put:
+                    written.Add(KeyRange.Single(put.Key));
+                    break;
+                case DeleteOperation delete:
+                    written.Add(delete.Range);
+                    break;
+                case NestedOperation nested:
+                    AddWritten(nested.Transaction.Success, written);
+                    AddWritten(nested.Transaction.Failure, written);
+                    break;
+            }
+        }
+    }
 }

@@ -17,4 +17,7 @@ public sealed record TransactionResult : OperationResult
     /// its reads are gone.
     /// </summary>
     public bool Deduplicated { get; init; }
+
+    /// <summary>What its put that adds has written (<see cref="PutOperation.Adds"/>). A retry gets it too.</summary>
+    internal long Sum { get; init; }
 }

@@ -24,6 +24,9 @@ internal sealed class Attempts(ILoomStore store, TimeSpan timeout, CancellationT
     /// <summary>The time for further attempts is over.</summary>
     public bool IsSpent => Left == TimeSpan.Zero;
 
+    /// <inheritdoc cref="Transaction.Losses"/>
+    public int Losses => losses < LossesWithoutPause ? 0 : losses;
+
     private TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (timeout - Stopwatch.GetElapsedTime(began)).Ticks));
 
     /// <summary>Takes the turn of a key until this is disposed. True: the call had to wait.</summary>

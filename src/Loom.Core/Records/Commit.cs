@@ -35,14 +35,8 @@ internal sealed class Commit
     /// <summary>A key that was read, for a message.</summary>
     public string Subject => KeyText.Of(reads.Conditions[0].Range.Start);
 
-    /// <summary>What it may put or delete, in either branch.</summary>
-    public List<KeyRange> Written()
-    {
-        List<KeyRange> written = new(own.Success.Count);
-        AddWritten(own.Success, written);
-        AddWritten(own.Failure, written);
-        return written;
-    }
+    /// <inheritdoc cref="Transaction.Written"/>
+    public List<KeyRange> Written() => own.Written();
 
     /// <summary>
     /// The keys and ranges that it both reads and writes. Two commits that share one would conflict, so they take
@@ -98,24 +92,4 @@ internal sealed class Commit
     /// <summary>Whether the store refused the transaction because a read has changed.</summary>
     public bool IsConflict(LoomException refusal) =>
         refusal.Code == LoomErrorCode.Conflict && !isPlain && reads.Count > 0;
-
-    private static void AddWritten(IReadOnlyList<Operation> branch, List<KeyRange> written)
-    {
-        for (int i = 0; i < branch.Count; i++)
-        {
-            switch (branch[i])
-            {
-                case PutOperation put:
-                    written.Add(KeyRange.Single(put.Key));
-                    break;
-                case DeleteOperation delete:
-                    written.Add(delete.Range);
-                    break;
-                case NestedOperation nested:
-                    AddWritten(nested.Transaction.Success, written);
-                    AddWritten(nested.Transaction.Failure, written);
-                    break;
-            }
-        }
-    }
 }

@@ -71,7 +71,7 @@ internal readonly record struct CommitLoop(
                 }
             }
 
-            Transaction transaction = commit.ToTransaction() with { History = history };
+            Transaction transaction = commit.ToTransaction() with { History = history, Losses = attempts.Losses };
             try
             {
                 TransactionResult result = Send is null

@@ -63,7 +63,8 @@ public static partial class LoomStoreExtensions
     /// <remarks>
     /// The function gets the value, or the default of the type if the key is missing. It returns the new value, or null
     /// to delete the key. It may run several times, so it must have no other effects. At most one of its results is
-    /// written. Its exception ends the call with nothing applied. Callers of one process take turns.
+    /// written. Its exception ends the call with nothing applied. Updates of one key that wait in this process commit
+    /// together, in the order of their calls. They share one revision, and a watch sees only the last value.
     /// The value keeps the members that your type does not know, or the call fails with OutdatedMap.
     /// </remarks>
     /// <exception cref="OutcomeUnknownException">The change is applied once or not at all. Read the key.</exception>
@@ -80,8 +81,14 @@ public static partial class LoomStoreExtensions
 
     /// <summary>
     /// Adds to a number atomically, and returns the sum. A missing key counts as 0. The value is decimal text, which
-    /// <c>Get&lt;long&gt;</c> reads. Turns and errors are those of <c>UpdateAsync</c>.
+    /// <c>Get&lt;long&gt;</c> reads. The key keeps its time to live.
     /// </summary>
+    /// <remarks>
+    /// The store adds when it applies the write, so no other writer can come between. Through a decorator of the store
+    /// it is an update, with the turns and errors of <c>UpdateAsync</c>.
+    /// </remarks>
+    /// <exception cref="OutcomeUnknownException">The amount is added once or not at all.</exception>
+    /// <exception cref="LoomException">UnreadableRecord: the value is no number. Nothing was applied.</exception>
     /// <exception cref="OverflowException">The sum is no long. Nothing was applied.</exception>
     public static ValueTask<long> AddAsync(
         this ILoomKeys store,
@@ -105,7 +112,7 @@ public static partial class LoomStoreExtensions
     /// <remarks>
     /// The function may be async. It may run several times, so it must have no other effects. At most one run is applied.
     /// A plain read of this store inside it is part of the transaction, and a plain write throws.
-    /// Turns and errors are those of <c>UpdateAsync</c>.
+    /// Callers of one process that change the same key take turns. Errors are those of <c>UpdateAsync</c>.
     /// </remarks>
     /// <returns><see cref="TransactionResult.Succeeded"/> is false only if a condition of your own does not hold.</returns>
     /// <exception cref="LoomException">TooManyOperations: the function has read more than 10,000 keys and ranges.</exception>

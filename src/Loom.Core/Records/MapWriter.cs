@@ -37,15 +37,15 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     public async ValueTask<TValue?> UpdateAsync(string id, Func<TValue?, TValue?> update, CancellationToken ct)
     {
         ArgumentNullException.ThrowIfNull(update);
-        TValue? next = default;
-        await (Loop with { Key = map.RecordPrefix + id }).RunAsync(UpdateInAsync, ct).ConfigureAwait(false);
-        return next;
-
-        async ValueTask UpdateInAsync(TransactionBuilder t)
-        {
-            (Operation write, next) = await Updates.OfRecordAsync(t.Reader, map, id, update).ConfigureAwait(false);
-            t.Add(write);
-        }
+        return await UpdateQueue
+            .RunAsync(
+                writer,
+                map.RecordPrefix + id,
+                map.Timeout,
+                reader => Updates.OfRecordAsync(reader, map, id, update),
+                ct
+            )
+            .ConfigureAwait(false);
     }
 
     public async ValueTask<bool> DeleteAsync(string id, CancellationToken ct)

@@ -1,6 +1,4 @@
 using System.Buffers;
-using System.Globalization;
-using System.Text;
 using Loom.Store.Model;
 using static Loom.Store.Conditions;
 
@@ -125,21 +123,46 @@ internal static class PlainRecords
     {
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(update);
-        T? next = default;
-        await (writer.Loop with { Key = key }).RunAsync(UpdateInAsync, ct).ConfigureAwait(false);
-        return next;
-
-        async ValueTask UpdateInAsync(TransactionBuilder t)
-        {
-            (Operation write, next) = await Updates
-                .OfKeyAsync(t.Reader, KeyText.Bytes(key), update, serializer)
-                .ConfigureAwait(false);
-            t.Add(write);
-        }
+        return await UpdateQueue
+            .RunAsync(
+                writer,
+                key,
+                Attempts.DefaultTimeout,
+                reader => Updates.OfKeyAsync(reader, KeyText.Bytes(key), update, serializer),
+                ct
+            )
+            .ConfigureAwait(false);
     }
 
-    public static ValueTask<long> AddAsync(Writer writer, string key, long amount, CancellationToken ct) =>
-        UpdateAsync(writer, key, old => checked(old + amount), Number.Instance, ct);
+    public static async ValueTask<long> AddAsync(Writer writer, string key, long amount, CancellationToken ct)
+    {
+        // A decorator may change values, or make a put of its own of this one. That would overwrite the number.
+        if (writer.Store is not IStoreView)
+        {
+            return await UpdateAsync(writer, key, old => checked(old + amount), Number.Instance, ct)
+                .ConfigureAwait(false);
+        }
+
+        Transaction add = new(
+            [],
+            [new PutOperation(KeyText.Bytes(key), StoredNumber.Write(amount)) { Adds = true }],
+            []
+        );
+        try
+        {
+            return (
+                await writer.Order.SendAsync(key, () => writer.TransactAsync(add, ct), ct).ConfigureAwait(false)
+            ).Sum;
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.UnreadableRecord)
+        {
+            throw TypedErrors.Unreadable(key, typeof(long), new FormatException("It is no decimal number", refusal));
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.Overflow)
+        {
+            throw TypedErrors.Overflow(key, amount);
+        }
+    }
 
     private sealed class Buffers
     {
@@ -148,13 +171,13 @@ internal static class PlainRecords
         public ArrayBufferWriter<byte> Value { get; } = new();
     }
 
-    /// <summary>Decimal text, which is also the JSON of the number.</summary>
     private sealed class Number : ILoomSerializer<long>
     {
         public static readonly Number Instance = new();
 
-        public byte[] Serialize(long value) => Encoding.UTF8.GetBytes(value.ToString(CultureInfo.InvariantCulture));
+        public byte[] Serialize(long value) => StoredNumber.Write(value);
 
-        public long Deserialize(ReadOnlyMemory<byte> bytes) => long.Parse(bytes.Span, CultureInfo.InvariantCulture);
+        public long Deserialize(ReadOnlyMemory<byte> bytes) =>
+            StoredNumber.Read(bytes.Span) ?? throw new FormatException("It is no decimal number");
     }
 }

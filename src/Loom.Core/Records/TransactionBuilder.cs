@@ -81,6 +81,17 @@ public sealed partial class TransactionBuilder
     /// <summary>Adds any operation.</summary>
     public TransactionBuilder Add(Operation operation) => Append(otherwise ? failure : success, operation);
 
+    /// <summary>Adds a write, and drops the earlier ones that it replaces. For a caller that needs no results.</summary>
+    internal void Fold(Operation write)
+    {
+        lock (Reads.Gate)
+        {
+            Operation[] all = success.Count == 0 ? [write] : LastWrites.Flat([.. success, write]);
+            success.Clear();
+            success.AddRange(all);
+        }
+    }
+
     internal Transaction Build() => new(compares.ToArray(), success.ToArray(), failure.ToArray());
 
     private TransactionBuilder Append<T>(List<T> list, T item)

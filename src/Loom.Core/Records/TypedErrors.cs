@@ -90,6 +90,12 @@ internal static class TypedErrors
             )
         );
 
+    public static OperationCanceledException Cancelled(string key, CancellationToken token) =>
+        new($"The update of {KeyText.Show(key)} was cancelled. It is applied once or not at all. Read the key.", token);
+
+    public static OverflowException Overflow(string key, long amount) =>
+        new($"The number in {KeyText.Show(key)} plus {amount} is no long. Nothing was applied.");
+
     public static LoomException NoTurn(string key) =>
         new(
             LoomErrorCode.Overloaded,

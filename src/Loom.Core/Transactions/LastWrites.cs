@@ -19,6 +19,9 @@ internal static class LastWrites
                 Failure = Of(built.Failure),
             };
 
+    /// <summary>The same writes in one list, without the places of those that are not sent.</summary>
+    public static Operation[] Flat(Operation[] branch) => [.. Unconditional(Of(branch))];
+
     private static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> branch)
     {
         // A read between two writes would miss the first. Such a branch goes as it is, and the store checks it.

@@ -107,6 +107,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public long Revision => Current.Revision;
 
+    public ContendedKeys Contended { get; } = new();
+
     /// <summary>The tokens that this member knows.</summary>
     public AuthTokens Tokens { get; } = new();
 
@@ -194,6 +196,11 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             results[i] = applied.Apply(entries[i], commands[i]);
             Watches.Recent.Stage(applied.Batch.SetsImport ? [] : applied.Batch.Span);
             Audit?.Add(entries[i], commands[i], applied.Batch);
+            if (commands[i] is TransactionCommand { Transaction: { Losses: > 0 } retried })
+            {
+                Contended.Note(retried, results[i].Outcome);
+            }
+
             foreach (TokenUse use in applied.Batch.Tokens.Each())
             {
                 Tokens.Add(use.Digest, use.Token, entries[i].ClusterTime);

@@ -130,7 +130,7 @@ internal static class CommandReader
     private static PutOperation ReadPut(ref MessagePackReader reader)
     {
         Expect(ref reader, 4, "put");
-        int flags = ReadFlags(ref reader, 7);
+        int flags = ReadFlags(ref reader, 15);
         ReadOnlyMemory<byte> key = ReadBytes(ref reader);
         ReadOnlyMemory<byte> value = ReadBytes(ref reader);
         return new PutOperation(key, value)
@@ -139,6 +139,7 @@ internal static class CommandReader
             PreviousValue = (flags & 1) != 0,
             IgnoreValue = (flags & 2) != 0,
             IgnoreLease = (flags & 4) != 0,
+            Adds = (flags & 8) != 0,
         };
     }
 
@@ -155,7 +156,8 @@ internal static class CommandReader
     /// </summary>
     private static Transaction ReadTransaction(ref MessagePackReader reader, int nesting, ref int room)
     {
-        Expect(ref reader, 3, "transaction");
+        bool hasLosses = nesting == OperationLimits.MaxNesting && reader.CreatePeekReader().ReadArrayHeader() == 4;
+        Expect(ref reader, hasLosses ? 4 : 3, "transaction");
         Compare[] compares = ReadElements<Compare>(ref reader, nesting, ref room);
         for (int i = 0; i < compares.Length; i++)
         {
@@ -174,7 +176,7 @@ internal static class CommandReader
 
         Operation[] success = ReadOperations(ref reader, nesting, ref room);
         Operation[] failure = ReadOperations(ref reader, nesting, ref room);
-        return new Transaction(compares, success, failure);
+        return new Transaction(compares, success, failure) { Losses = hasLosses ? reader.ReadInt32() : 0 };
     }
 
     private static T[] ReadElements<T>(ref MessagePackReader reader, int nesting, ref int room)

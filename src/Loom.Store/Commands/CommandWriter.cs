@@ -11,9 +11,10 @@ namespace Loom.Store.Commands;
 /// payload     = [ format:1, kind, body ]                         the cluster's own, or the embedding process's
 ///             | [ format:2, kind, [ user, auth revision, body ] ]   a caller's
 ///                                                                format + 16: it reads values
-/// put         = [ flags, key, value, lease ]                     flags: 1 previous pair, 2 ignore value, 4 ignore lease
+/// put         = [ flags, key, value, lease ]                     flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
 /// delete      = [ flags, start, end ]                            flags: 1 previous pairs
 /// transaction = [ [compare…], [operation…], [operation…] ]       operation = [ tag, body ]; tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
+///                                                                the outermost one may have a fourth field: losses
 /// compare     = [ target, result, start, end, number, value ]
 /// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]     flags: 1 keys only, 2 count only
 /// compact     = [ revision ]
@@ -81,7 +82,7 @@ internal static class CommandWriter
     public static bool ReadsValues(ReadOnlySpan<byte> payload) =>
         payload.Length > KindAt && (payload[KindAt - 1] & ReadsValuesFlag) != 0;
 
-    /// <summary>Whether it compares a value, or has a put that keeps the value or the lease of its key.</summary>
+    /// <summary>Whether it compares a value, or has a put that needs the record of its key.</summary>
     public static bool ReadsValues(Command command) =>
         command is PutCommand put
             ? ReadsValues(put.Put)
@@ -101,7 +102,7 @@ internal static class CommandWriter
     }
 
     private static bool ReadsValues(Operation operation) =>
-        operation is PutOperation { IgnoreValue: true } or PutOperation { IgnoreLease: true }
+        operation is PutOperation { ReadsRecord: true }
         || (operation is NestedOperation nested && ReadsValues(nested.Transaction));
 
     /// <summary>The kind in words, for the log.</summary>
@@ -143,7 +144,7 @@ internal static class CommandWriter
                 Write(ref writer, delete.Delete);
                 break;
             case TransactionCommand transaction:
-                Write(ref writer, transaction.Transaction);
+                Write(ref writer, transaction.Transaction, transaction.Transaction.Losses);
                 break;
             case CompactCommand compact:
                 writer.WriteArrayHeader(1);
@@ -198,7 +199,9 @@ internal static class CommandWriter
     private static void Write(ref MessagePackWriter writer, PutOperation put)
     {
         writer.WriteArrayHeader(4);
-        writer.Write((put.PreviousValue ? 1 : 0) | (put.IgnoreValue ? 2 : 0) | (put.IgnoreLease ? 4 : 0));
+        writer.Write(
+            (put.PreviousValue ? 1 : 0) | (put.IgnoreValue ? 2 : 0) | (put.IgnoreLease ? 4 : 0) | (put.Adds ? 8 : 0)
+        );
         writer.Write(put.Key.Span);
         writer.Write(put.Value.Span);
         writer.Write(put.Lease);
@@ -217,9 +220,9 @@ internal static class CommandWriter
         writer.Write(range.End.Span);
     }
 
-    private static void Write(ref MessagePackWriter writer, Transaction transaction)
+    private static void Write(ref MessagePackWriter writer, Transaction transaction, int losses = 0)
     {
-        writer.WriteArrayHeader(3);
+        writer.WriteArrayHeader(losses > 0 ? 4 : 3);
         writer.WriteArrayHeader(transaction.Compares.Count);
         foreach (Compare compare in transaction.Compares.Each())
         {
@@ -233,6 +236,10 @@ internal static class CommandWriter
 
         Write(ref writer, transaction.Success);
         Write(ref writer, transaction.Failure);
+        if (losses > 0)
+        {
+            writer.Write(losses);
+        }
     }
 
     private static void Write(ref MessagePackWriter writer, IReadOnlyList<Operation> operations)

@@ -75,8 +75,11 @@ internal sealed partial class StoreReplica
             throw NodeErrors.ResponseTooLarge(bytes, most);
         }
 
-        return CommandWriter.ReadsValues(command)
-            ? ProposeIfReadableAsync(command, write, cancellationToken)
+        Task? losers = command is TransactionCommand { Transaction: var own }
+            ? Machine.Contended.Yield(own, cancellationToken)
+            : null;
+        return losers is not null || CommandWriter.ReadsValues(command)
+            ? ProposeIfReadableAsync(command, write, losers ?? Task.CompletedTask, cancellationToken)
             : AdmitAsync(command, write, cancellationToken);
     }
 
@@ -85,9 +88,11 @@ internal sealed partial class StoreReplica
     private async ValueTask<ProposalResult> ProposeIfReadableAsync(
         Command command,
         ClientWrite? write,
+        Task losers,
         CancellationToken cancellationToken
     )
     {
+        await losers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Reads.ReadDecidingAsync(command, cancellationToken).ConfigureAwait(false);
         return await AdmitAsync(command, write, cancellationToken).ConfigureAwait(false);
     }

@@ -110,7 +110,7 @@ internal static class Authorization
 
     private static bool IsPermitted(PutOperation put, Grants grants) =>
         grants.MayWrite(KeyRange.Single(put.Key))
-        && (!ShowsPrevious(put.PreviousValue) || grants.MayRead(KeyRange.Single(put.Key)))
+        && (!ShowsPrevious(put.PreviousValue || put.Adds) || grants.MayRead(KeyRange.Single(put.Key)))
         && (put.Lease == 0 || grants.MayUse(put.Lease));
 
     private static bool IsPermitted(DeleteOperation delete, Grants grants) =>

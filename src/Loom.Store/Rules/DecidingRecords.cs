@@ -4,7 +4,7 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// The records on which the outcome of a command depends: compared values, and what a put keeps. No member can apply
+/// The records on which the outcome of a command depends: compared values, and what a put keeps or adds to. No member can apply
 /// the entry without them. So a member reads them before it proposes, and before it applies (S9).
 /// </summary>
 /// <remarks>Both branches count, and <see cref="RequestWork"/> has bounded them.</remarks>
@@ -70,7 +70,7 @@ internal static class DecidingRecords
 
     private static void Read(PutOperation put, in ReadView state)
     {
-        if (put.IgnoreValue || put.IgnoreLease)
+        if (put.ReadsRecord)
         {
             _ = state.Find(put.Key, 0);
         }

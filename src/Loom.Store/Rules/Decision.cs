@@ -7,7 +7,7 @@ namespace Loom.Store.Rules;
 /// for a caller here.
 /// </summary>
 /// <param name="Outcome">Replicated. Code: 0 or a <see cref="LoomErrorCode"/>; Branch: 1 = the compares of a
-/// transaction held; Extra: keys deleted.</param>
+/// transaction held; Extra: keys deleted, or the sum of a put that adds.</param>
 /// <param name="Result">The response, when one was wanted.</param>
 internal readonly record struct Decision(Outcome Outcome, object? Result)
 {

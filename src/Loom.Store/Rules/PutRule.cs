@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
 
@@ -19,12 +20,11 @@ internal static class PutRule
             refusal = CheckKey(put, state);
         }
 
-        if (refusal != 0 || !TryStage(put, state, wantsResult, out PutResult? result))
-        {
-            return Decision.Refuse(refusal != 0 ? refusal : LoomErrorCode.KeyNotFound, state.Batch.BeginRevision);
-        }
-
-        return new Decision(new Outcome(0, 0, state.Revision, 0), result);
+        PutResult? result = null;
+        refusal = refusal != 0 ? refusal : Stage(put, state, wantsResult, out result);
+        return refusal != 0
+            ? Decision.Refuse(refusal, state.Batch.BeginRevision)
+            : new Decision(new Outcome(0, 0, state.Revision, 0), result);
     }
 
     /// <summary>The lease must be there; one that is due and has not ended yet is.</summary>
@@ -36,17 +36,23 @@ internal static class PutRule
         (put.IgnoreValue || put.IgnoreLease) && !state.TryGetHead(put.Key, out _) ? LoomErrorCode.KeyNotFound : 0;
 
     /// <summary>
-    /// False: the key that the put wants to keep something of is gone, which only an earlier operation of the same
-    /// transaction can bring about.
+    /// Returns a refusal, or 0. KeyNotFound: the key that the put wants to keep something of is gone, which only an earlier
+    /// operation of the same transaction can bring about.
     /// </summary>
-    public static bool TryStage(PutOperation put, StagedView state, bool wantsResult, out PutResult? result)
+    public static LoomErrorCode Stage(PutOperation put, StagedView state, bool wantsResult, out PutResult? result)
     {
         result = null;
         bool keeps = put.IgnoreValue || put.IgnoreLease;
-        KeyValue? previous = keeps || (put.PreviousValue && wantsResult) ? state.Find(put.Key, 0) : null;
+        KeyValue? previous = put.ReadsRecord || (put.PreviousValue && wantsResult) ? state.Find(put.Key, 0) : null;
         if (keeps && previous is null)
         {
-            return false;
+            return LoomErrorCode.KeyNotFound;
+        }
+
+        ReadOnlyMemory<byte> value = put.IgnoreValue ? previous!.Value : put.Value;
+        if (put.Adds && Add(previous, ref value, state) is not 0 and var refusal)
+        {
+            return refusal;
         }
 
         bool exists = state.TryGetHeadToPut(put.Key, out KeyHead head);
@@ -60,14 +66,32 @@ internal static class PutRule
 #endif
         state.Batch.Put(
             put.Key,
-            put.IgnoreValue ? previous!.Value : put.Value,
+            value,
             exists ? head.Create : revision,
             version,
-            put.IgnoreLease ? previous!.Lease : put.Lease
+            put.IgnoreLease || put.Adds ? previous?.Lease ?? 0 : put.Lease
         );
         result = wantsResult
             ? new PutResult { Revision = new Revision(revision), Previous = put.PreviousValue ? previous : null }
             : null;
-        return true;
+        return 0;
+    }
+
+    /// <summary>Turns the amount in <paramref name="value"/> into the sum. A missing key counts as 0.</summary>
+    private static LoomErrorCode Add(KeyValue? previous, ref ReadOnlyMemory<byte> value, StagedView state)
+    {
+        if ((previous is null ? 0 : StoredNumber.Read(previous.Value.Span)) is not { } stored)
+        {
+            return LoomErrorCode.UnreadableRecord;
+        }
+
+        Int128 sum = (Int128)stored + StoredNumber.Read(value.Span)!.Value;
+        if (sum != (long)sum)
+        {
+            return LoomErrorCode.Overflow;
+        }
+
+        (state.Sum, value) = ((long)sum, StoredNumber.Write((long)sum));
+        return 0;
     }
 }

@@ -76,7 +76,7 @@ internal ref struct RequestWork(ReadView state)
         {
             bool isWithin = operation switch
             {
-                PutOperation put => !(put.PreviousValue || put.IgnoreValue || put.IgnoreLease)
+                PutOperation put => !(put.PreviousValue || put.ReadsRecord)
                     || Add(KeyRange.Single(put.Key), state, true, 0),
                 DeleteOperation delete => Add(delete),
                 RangeOperation range => Add(range.Query),

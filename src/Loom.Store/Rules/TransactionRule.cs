@@ -35,15 +35,14 @@ internal static class TransactionRule
         }
 
         at = 0;
-        if (
-            refusal != 0
-            || !TryRun(transaction, state, state, path, ref at, wantsResult, out OperationResult[] results)
-        )
+        OperationResult[] results = [];
+        refusal = refusal != 0 ? refusal : Run(transaction, state, state, path, ref at, wantsResult, out results);
+        if (refusal != 0)
         {
-            return Decision.Refuse(refusal != 0 ? refusal : LoomErrorCode.KeyNotFound, state.Batch.BeginRevision);
+            return Decision.Refuse(refusal, state.Batch.BeginRevision);
         }
 
-        Outcome outcome = new(0, path[0] ? 1 : 0, state.Revision, 0);
+        Outcome outcome = new(0, path[0] ? 1 : 0, state.Revision, state.Sum);
         return new Decision(
             outcome,
             wantsResult
@@ -52,6 +51,7 @@ internal static class TransactionRule
                     Revision = new Revision(state.Revision),
                     Succeeded = path[0],
                     Results = results,
+                    Sum = state.Sum,
                 }
                 : null
         );
@@ -65,7 +65,7 @@ internal static class TransactionRule
         LoomErrorCode refusal = CheckRanges(transaction, state, path);
         int at = 0;
         result =
-            refusal == 0 && TryRun(transaction, state, null, path, ref at, true, out OperationResult[] results)
+            refusal == 0 && Run(transaction, state, null, path, ref at, true, out OperationResult[] results) == 0
                 ? new TransactionResult
                 {
                     Revision = new Revision(state.Revision),
@@ -148,7 +148,8 @@ internal static class TransactionRule
         });
     }
 
-    private static bool TryRun(
+    /// <summary>Returns a refusal, or 0.</summary>
+    private static LoomErrorCode Run(
         Transaction transaction,
         IReadState reads,
         StagedView? writes,
@@ -160,18 +161,15 @@ internal static class TransactionRule
     {
         IReadOnlyList<Operation> operations = Branch(transaction, path[at++]);
         results = wantsResult && operations.Count > 0 ? new OperationResult[operations.Count] : [];
-        for (int i = 0; i < operations.Count; i++)
+        LoomErrorCode refusal = 0;
+        for (int i = 0; i < operations.Count && refusal == 0; i++)
         {
             OperationResult? result;
             Operation operation = operations[i];
             switch (operation)
             {
                 case PutOperation put:
-                    if (!PutRule.TryStage(put, writes!, wantsResult, out PutResult? response))
-                    {
-                        return false;
-                    }
-
+                    refusal = PutRule.Stage(put, writes!, wantsResult, out PutResult? response);
                     result = response;
                     break;
                 case DeleteOperation delete:
@@ -183,21 +181,15 @@ internal static class TransactionRule
                     break;
                 case NestedOperation nested:
                     bool held = path[at];
-                    if (
-                        !TryRun(
-                            nested.Transaction,
-                            reads,
-                            writes,
-                            path,
-                            ref at,
-                            wantsResult,
-                            out OperationResult[] inner
-                        )
-                    )
-                    {
-                        return false;
-                    }
-
+                    refusal = Run(
+                        nested.Transaction,
+                        reads,
+                        writes,
+                        path,
+                        ref at,
+                        wantsResult,
+                        out OperationResult[] inner
+                    );
                     result = wantsResult
                         ? new TransactionResult
                         {
@@ -217,6 +209,6 @@ internal static class TransactionRule
             }
         }
 
-        return true;
+        return refusal;
     }
 }

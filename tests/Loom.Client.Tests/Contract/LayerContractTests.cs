@@ -41,6 +41,27 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
     }
 
     [Test]
+    public async Task Callers_of_a_hot_key_each_get_their_own_sum_and_a_put_keeps_its_place_among_them()
+    {
+        Task<long>[] Add() => [.. Enumerable.Range(0, 30).Select(_ => Store.AddAsync(Prefix + "n", 1).AsTask())];
+        Task<long>[] early = Add();
+        Task put = Store.PutAsync(Prefix + "n", 1000).AsTask();
+        Task<long>[] late = Add();
+        Task<long>[] updates =
+        [
+            .. Enumerable.Range(0, 30).Select(_ => Store.UpdateAsync<long>(Prefix + "u", old => old + 1).AsTask()),
+        ];
+
+        await put;
+        Assert.That(await Task.WhenAll(early), Is.EquivalentTo(Enumerable.Range(1, 30)));
+        Assert.That(await Task.WhenAll(late), Is.EquivalentTo(Enumerable.Range(1001, 30)));
+        Assert.That(await Task.WhenAll(updates), Is.EqualTo(Enumerable.Range(1, 30)));
+        await Store.PutAsync(Prefix + "text", "a");
+        await RefusedAsync(LoomErrorCode.UnreadableRecord, async () => await Store.AddAsync(Prefix + "text", 1));
+        Assert.That(async () => await Store.AddAsync(Prefix + "n", long.MaxValue), Throws.TypeOf<OverflowException>());
+    }
+
+    [Test]
     public async Task A_map_keeps_its_indexes_and_is_queried_and_watched()
     {
         LoomMap<long, Order> orders = new(Store, Prefix + "orders");

@@ -169,6 +169,7 @@ internal static class EtcdError
             or LoomErrorCode.UniqueViolation
             or LoomErrorCode.Conflict
             or LoomErrorCode.UnreadableRecord
+            or LoomErrorCode.Overflow
             or LoomErrorCode.OutdatedMap
             or LoomErrorCode.IndexNotBuilt
             or LoomErrorCode.InvalidConfiguration => (StatusCode.Unknown, ""),

@@ -1,0 +1,190 @@
+using System.Runtime.ExceptionServices;
+using Loom.Store.Model;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// The updates of one key that wait in this process. They commit together: each function gets the value of the one
+/// before it, and one transaction writes the last value (X4).
+/// </summary>
+/// <remarks>
+/// A queue has one place among the writes of its key. It takes callers until another write takes a place behind it. Only
+/// callers with the same rights and the same fence share one.
+/// </remarks>
+internal sealed class UpdateQueue
+{
+    // Of one transaction. One more update may bring 80 changes of indexes, and 128 operations are the default limit.
+    private const int MaxUpdates = 1000;
+    private const int MaxWrites = 46;
+    private const int MaxReads = 256;
+
+    private static readonly PerUser<OpenQueues> OfUsers = new(static () => new OpenQueues());
+
+    private readonly OpenQueues open;
+    private readonly (string Key, FencedStore? Fence) name;
+    private readonly KeyOrder.Turn turn;
+
+    // Guarded by the gate of the open queues.
+    private readonly List<WaitingUpdate> waiting = [];
+
+    // So many of the next updates each get a transaction of their own.
+    private int alone;
+
+    private UpdateQueue(OpenQueues open, (string, FencedStore?) name, KeyOrder.Turn turn) =>
+        (this.open, this.name, this.turn) = (open, name, turn);
+
+    /// <param name="writer">Where it goes.</param>
+    /// <param name="key">What it changes.</param>
+    /// <param name="timeout">How long the call may wait for its turn and try again.</param>
+    /// <param name="update">Reads the key, and returns its write and the caller's result. It may run several times.</param>
+    /// <param name="ct">Stops the waiting, not a write that was sent.</param>
+    public static async ValueTask<T> RunAsync<T>(
+        Writer writer,
+        string key,
+        TimeSpan timeout,
+        Func<Reader, ValueTask<(Operation Write, T Next)>> update,
+        CancellationToken ct
+    )
+    {
+        ct.ThrowIfCancellationRequested();
+        T next = default!;
+        WaitingUpdate own = new(writer.Loop with { Key = key, Timeout = timeout }, async reader =>
+        {
+            (Operation write, next) = await update(reader).ConfigureAwait(false);
+            return write;
+        });
+        UpdateQueue queue = Join(writer, key, own, out bool isFirst);
+        _ = isFirst ? queue.DrainAsync() : null;
+        using (ct.UnsafeRegister((_, _) => queue.Leave(own, ct), null))
+        {
+            await own.Ended.ConfigureAwait(false);
+        }
+
+        return next;
+    }
+
+    private static UpdateQueue Join(Writer writer, string key, WaitingUpdate own, out bool isFirst)
+    {
+        // A decorator may take a part of the key from the caller's context. So its callers share nothing.
+        WriteOrder order = writer.Order;
+        OpenQueues open = writer.Store is IStoreView ? OfUsers.Of(writer.Store) : new();
+        (string, FencedStore?) name = (key, writer.Keys as FencedStore);
+        lock (open.Gate)
+        {
+            isFirst = !open.Queues.TryGetValue(name, out UpdateQueue? queue) || !queue.turn.IsLast;
+            queue = isFirst ? open.Queues[name] = new(open, name, order.Join(key)) : queue!;
+            queue.waiting.Add(
+                queue.waiting.Count < KeyedLock.MaxCallers
+                    ? own
+                    : throw TypedErrors.QueueFull(key, KeyedLock.MaxCallers)
+            );
+            return queue;
+        }
+    }
+
+    private void Leave(WaitingUpdate own, CancellationToken ct)
+    {
+        lock (open.Gate)
+        {
+            waiting.Remove(own);
+        }
+
+        own.End(TypedErrors.Cancelled(name.Key, ct));
+    }
+
+    /// <summary>It throws nothing: each error goes to a caller.</summary>
+    private async Task DrainAsync()
+    {
+        while (Take() is [{ } first, ..] some)
+        {
+            await first.InContextAsync(() => CommitAsync(some)).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The updates that wait now. If there is none, the queue is closed.</summary>
+    private WaitingUpdate[] Take(bool mayClose = true)
+    {
+        lock (open.Gate)
+        {
+            waiting.RemoveAll(static one => one.HasEnded);
+            if (waiting.Count == 0 && mayClose)
+            {
+                _ = open.Queues.GetValueOrDefault(name) == this && open.Queues.Remove(name);
+                turn.Dispose();
+            }
+
+            return [.. waiting.Take(alone > 0 ? 1 : MaxUpdates)];
+        }
+    }
+
+    private async ValueTask CommitAsync(WaitingUpdate[] some)
+    {
+        WaitingUpdate first = some[0];
+        List<WaitingUpdate> run = [];
+        try
+        {
+            await (first.Loop with { Turn = turn, Timeout = first.Left })
+                .RunAsync((TransactionBuilder t) => BuildAsync(t, run), CancellationToken.None)
+                .ConfigureAwait(false);
+
+            // The conditions have held. So each error rests on a value that the key really had.
+            run.ForEach(static one => one.End(one.Error));
+        }
+        catch (Exception error)
+        {
+            Fail(run.Count > 0 ? run : [first], error);
+        }
+
+        alone = Math.Max(0, alone - 1);
+    }
+
+    /// <summary>One run. It also takes the updates that have come since the run before.</summary>
+    private async ValueTask BuildAsync(TransactionBuilder t, List<WaitingUpdate> run)
+    {
+        run.Clear();
+        foreach (WaitingUpdate one in Take(mayClose: false))
+        {
+            run.Add(one);
+            await one.InContextAsync(() => one.AddToAsync(t)).ConfigureAwait(false);
+            if (t.Reads.Writes.Count > MaxWrites || t.Reads.Set.Count > MaxReads || t.Reads.IsCompacted)
+            {
+                break;
+            }
+        }
+
+        // No write has a condition then, so the loop decides whether the reads were new enough.
+        if (run.TrueForAll(static one => one.Error is not null))
+        {
+            ExceptionDispatchInfo.Throw(run.Count > 0 ? run[0].Error! : new OperationCanceledException());
+        }
+    }
+
+    private void Fail(List<WaitingUpdate> run, Exception error)
+    {
+        LoomErrorCode refusal = error is LoomException { Outcome: WriteOutcome.NotApplied } loom ? loom.Code : 0;
+        List<WaitingUpdate> writers = run.FindAll(static one => one.Error is null);
+        if (writers.Count == 0)
+        {
+            run.ForEach(one => one.End(error == run[0].Error ? one.Error : error));
+        }
+        else if (refusal is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations && writers.Count > 1)
+        {
+            // It may be the fault of one of them, or of their number.
+            alone = run.Count + 1;
+        }
+        else
+        {
+            // After a timeout, the later callers still have time. A function that has thrown runs again in any case: its
+            // value may never have been written.
+            bool isTimeout = refusal == LoomErrorCode.Conflict && writers.Exists(static one => one.IsSpent);
+            writers.FindAll(one => !isTimeout || one.IsSpent).ForEach(one => one.End(error));
+        }
+    }
+
+    private sealed class OpenQueues
+    {
+        public Lock Gate { get; } = new();
+
+        public Dictionary<(string Key, FencedStore? Fence), UpdateQueue> Queues { get; } = [];
+    }
+}

@@ -1,0 +1,85 @@
+using System.Collections.Concurrent;
+using Loom.Raft;
+using Loom.Store.Mvcc;
+
+namespace Loom.Store.Apply;
+
+/// <summary>
+/// Keys for which a caller loses again and again (X5). A caller near the leader always has the newer value, so a far one
+/// would never win. Each member sees the losses in the log. It then holds its own callers of that key back, until the
+/// loser has won. This is no part of the state, and no outcome depends on it.
+/// </summary>
+internal sealed class ContendedKeys
+{
+    /// <summary>A loser tries again after a round trip. One that is silent for so long has left.</summary>
+    private const int ReservedMilliseconds = 1000;
+
+    /// <summary>Beyond this, further losers get no help.</summary>
+    private const int MaxKeys = 1024;
+
+    private const int MaxKeysOfOne = 16;
+
+    // The applier alone changes it.
+    private readonly ConcurrentDictionary<ReadOnlyMemory<byte>, Reservation> keys = new(1, 0, KeyEquality.Instance);
+    private long lastEnds;
+
+    /// <summary>The applier: a transaction with <see cref="Transaction.Losses"/> was decided.</summary>
+    public void Note(Transaction transaction, in Outcome outcome)
+    {
+        // Any other refusal may be one for a missing right.
+        bool hasLost = outcome is { Code: 0, Branch: 0 } or { Code: (int)LoomErrorCode.Conflict };
+        if (!hasLost && outcome.Code != 0)
+        {
+            return;
+        }
+
+        long now = Environment.TickCount64;
+        foreach ((ReadOnlyMemory<byte> key, Reservation old) in keys)
+        {
+            _ = old.Ends <= now && keys.TryRemove(key, out _);
+        }
+
+        foreach (KeyRange written in transaction.Written().Where(range => range.IsSingle).Take(MaxKeysOfOne))
+        {
+            Reservation? old = keys.GetValueOrDefault(written.Start);
+            if (old?.Losses > transaction.Losses)
+            {
+                continue;
+            }
+
+            if (!hasLost)
+            {
+                _ = keys.TryRemove(written.Start, out _) && old!.Won.TrySetResult();
+            }
+            else if (old is not null || keys.Count < MaxKeys)
+            {
+                TaskCompletionSource won = old?.Won ?? new(TaskCreationOptions.RunContinuationsAsynchronously);
+                keys[written.Start.ToArray()] = new(transaction.Losses, now + ReservedMilliseconds, won);
+                Volatile.Write(ref lastEnds, now + ReservedMilliseconds);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Any thread, before a proposal. Null: it may go at once. Else it has read a key of a caller with more losses, and
+    /// waits for this task, which takes a second at most. It then goes on, however the task has ended.
+    /// </summary>
+    public Task? Yield(Transaction transaction, CancellationToken cancellationToken)
+    {
+        long now = Environment.TickCount64;
+        return now < Volatile.Read(ref lastEnds) && Find(transaction, transaction.Losses, now) is { } other
+            ? other.Won.Task.WaitAsync(TimeSpan.FromMilliseconds(other.Ends - now), cancellationToken)
+            : null;
+    }
+
+    private Reservation? Find(Transaction transaction, int losses, long now) =>
+        transaction
+            .Compares.Where(compare => compare is { Target: CompareTarget.Mod, Result: CompareResult.Equal })
+            .Select(compare => keys.GetValueOrDefault(compare.Range.Start))
+            .Concat(
+                transaction.Success.OfType<NestedOperation>().Select(nested => Find(nested.Transaction, losses, now))
+            )
+            .FirstOrDefault(other => other?.Losses > losses && other.Ends > now);
+
+    private sealed record Reservation(int Losses, long Ends, TaskCompletionSource Won);
+}
