@@ -45,17 +45,18 @@ internal sealed class ChildProcess : WatchedProcess
         }
     }
 
-    public long ResidentBytes()
-    {
-        foreach (string line in File.ReadLines($"/proc/{Id}/status"))
-        {
-            if (line.StartsWith("VmRSS:", StringComparison.Ordinal))
-            {
-                return Number(line["VmRSS:".Length..].Replace("kB", "", StringComparison.Ordinal)) * 1024;
-            }
-        }
+    public long ResidentBytes() => MemoryOf(Id).Resident;
 
-        return 0;
+    /// <summary>In bytes. The private part leaves out the pages of files, which processes share and the kernel can drop.</summary>
+    public static (long Resident, long Private) MemoryOf(int process)
+    {
+        string[] status = File.ReadAllLines($"/proc/{process}/status");
+        return (Bytes("VmRSS:"), Bytes("RssAnon:"));
+
+        long Bytes(string name) =>
+            status
+                .Where(line => line.StartsWith(name, StringComparison.Ordinal))
+                .Sum(line => Number(line[name.Length..^"kB".Length]) * 1024);
     }
 
     protected override void OnOutput(string? line)

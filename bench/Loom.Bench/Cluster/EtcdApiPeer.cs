@@ -55,7 +55,8 @@ internal abstract class EtcdApiPeer(string root) : IPeer
                 or "cas"
                 or "renew"
                 or StockLoad.Put
-                or StockLoad.Get;
+                or StockLoad.Get
+                or StockLoad.Backup;
 
     protected abstract string[] Command(int index, int[] clientPorts, int[] peerPorts, string directory);
 
@@ -192,7 +193,7 @@ internal abstract class EtcdApiPeer(string root) : IPeer
 
     public async Task<LoadResult> RunAsync(LoadSpec spec, CancellationToken cancellationToken)
     {
-        if (spec.Operation is StockLoad.Put or StockLoad.Get)
+        if (spec.Operation is StockLoad.Put or StockLoad.Get or StockLoad.Backup)
         {
             stock = stock.Length > 0 ? stock : [.. (Entrances ?? [0, 1, 2]).Select(i => Open(Endpoints[i]))];
             return (await StockLoad.RunAsync(stock, spec, cancellationToken)).ToResult(Name, spec);

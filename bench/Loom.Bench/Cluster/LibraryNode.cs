@@ -18,17 +18,27 @@ internal static class LibraryNode
         return 0;
     }
 
-    /// <summary>The member, with default options. Arguments: as for <see cref="RunAsync"/>.</summary>
+    /// <summary>The member, with default options. Arguments: as for <see cref="RunAsync"/>, and perhaps round trips.</summary>
     public static async Task<ILoomReplica> OpenAsync(string[] args)
     {
         int index = int.Parse(args[1], CultureInfo.InvariantCulture);
         string[] ports = args[2].Split(',');
+        Wan.Links links = new(Program.Numbers(args.ElementAtOrDefault(3) ?? "0,0,0"));
+        bool isWide = links.Milliseconds.Sum() > 0;
         return await LoomStore.OpenAsync(
             new LoomOptions
             {
                 Name = $"n{index + 1}",
                 Datacenter = Datacenters[index],
                 DataDirectory = args[0],
+                PreferredDatacenters = isWide ? [Datacenters[Wan.Links.Leader]] : [],
+                TestPeerDelays = Enumerable
+                    .Range(0, isWide ? 3 : 0)
+                    .Where(other => other != index)
+                    .ToDictionary(
+                        other => Datacenters[other],
+                        other => TimeSpan.FromMilliseconds(links.Between(index, other) / 2.0)
+                    ),
                 InitialCluster =
                 [
                     .. Enumerable

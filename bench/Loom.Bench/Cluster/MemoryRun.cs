@@ -26,7 +26,7 @@ internal static class MemoryRun
             .AppendLine()
             .AppendLine(
                 CultureInfo.InvariantCulture,
-                $"Commit {Report.Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}. Each of three members, the leader first; memory is VmRSS."
+                $"Commit {Report.Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}. Each of three members, the leader first; memory is VmRSS, and private memory RssAnon."
             )
             .AppendLine();
         StringBuilder table = new();
@@ -35,9 +35,10 @@ internal static class MemoryRun
         );
         table
             .AppendLine(
-                "| peer | idle: CPU, % of a core | idle: switches a second | idle: MiB |" + string.Concat(loads)
+                "| peer | idle: CPU, % of a core | idle: switches a second | idle: MiB | idle: private MiB |"
+                    + string.Concat(loads)
             )
-            .AppendLine(string.Concat(Enumerable.Repeat("|---", 4 + keys.Length)) + "|");
+            .AppendLine(string.Concat(Enumerable.Repeat("|---", 5 + keys.Length)) + "|");
         foreach (
             EtcdApiPeer peer in new EtcdApiPeer[]
             {
@@ -51,8 +52,13 @@ internal static class MemoryRun
                 await peer.StartAsync(token);
                 await Task.Delay(Settling, token);
                 ServerUse idle = await RestAsync(peer, token);
+                int leader = await peer.LeaderAsync();
+                IEnumerable<long> own = peer
+                    .Nodes.Index()
+                    .OrderBy(one => one.Index != leader)
+                    .Select(one => ChildProcess.MemoryOf(one.Item.Id).Private);
                 string row =
-                    $"| {peer.Name} | {Each(idle.CpuSeconds, 100 / idle.Seconds, "0.00")} | {Each(idle.Switches, 1 / idle.Seconds, "0")} | {Resident(idle)} |";
+                    $"| {peer.Name} | {Each(idle.CpuSeconds, 100 / idle.Seconds, "0.00")} | {Each(idle.Switches, 1 / idle.Seconds, "0")} | {Resident(idle)} | {Each(own, 1.0 / (1 << 20), "0")} |";
                 for (int i = 0; i < keys.Length; i++)
                 {
                     await peer.LoadKeysAsync(i == 0 ? 0 : keys[i - 1], keys[i], valueSize, token);

@@ -27,7 +27,7 @@ internal sealed class EmbeddedNode(ILoomReplica store)
 
     public static async Task<int> RunAsync(string[] args)
     {
-        long alone = Environment.WorkingSet;
+        (long Resident, long Private) alone = ChildProcess.MemoryOf(Environment.ProcessId);
         await using ILoomReplica store = await LibraryNode.OpenAsync(args);
         Lazy<EmbeddedNode> node = new(() => new(store));
         Console.WriteLine("started");
@@ -37,7 +37,14 @@ internal sealed class EmbeddedNode(ILoomReplica store)
                 line.Split(' ') switch
                 {
                     ["leader"] => store.Status.Raft.Role == NodeRole.Leader ? "yes" : "no",
-                    ["added"] => Text(Environment.WorkingSet - alone),
+                    ["added"] when ChildProcess.MemoryOf(Environment.ProcessId) is var now => Text(
+                        (now.Resident - alone.Resident) / 1048576.0,
+                        (now.Private - alone.Private) / 1048576.0
+                    ),
+                    ["history"] => Text(await node.Value.MakeHistoryAsync()),
+                    ["backup"] => Text(await node.Value.BackUpAsync()),
+                    ["latency", .. var more] => Text(await node.Value.TimePutsAsync(compacts: more.Length > 0)),
+                    ["hot", var call] => Text(await node.Value.ChangeOneKeyAsync(adds: call == "AddAsync")),
                     ["allocated"] => Text(GC.GetTotalAllocatedBytes(precise: true)),
                     ["fill"] => Text(await node.Value.FillAsync()),
                     ["get"] => Text(await node.Value.GetAsync()),
@@ -54,7 +61,8 @@ internal sealed class EmbeddedNode(ILoomReplica store)
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
-    private static string Text(double number) => number.ToString(CultureInfo.InvariantCulture);
+    private static string Text(params double[] numbers) =>
+        string.Join(' ', numbers.Select(number => number.ToString(CultureInfo.InvariantCulture)));
 
     private async Task<int> FillAsync()
     {
@@ -79,6 +87,92 @@ internal sealed class EmbeddedNode(ILoomReplica store)
         }
 
         return Stopwatch.GetElapsedTime(began).TotalMicroseconds / Gets;
+    }
+
+    /// <summary>Compacts, and then gives each key ten more versions.</summary>
+    private async Task<int> MakeHistoryAsync()
+    {
+        await store.Maintenance.CompactAsync(await store.PutAsync(keys[0], value), physical: true);
+        for (int round = 0; round < 10; round++)
+        {
+            byte[][] shuffled = [.. keys];
+            Random.Shared.Shuffle(shuffled);
+            await Parallel.ForEachAsync(
+                shuffled.Chunk(100),
+                new ParallelOptions { MaxDegreeOfParallelism = 16 },
+                async (some, token) =>
+                    await store.TransactAsync(
+                        new Transaction([], [.. some.Select(key => new PutOperation(key, value))], []),
+                        null,
+                        token
+                    )
+            );
+        }
+
+        // The store gives the space of the earlier history back meanwhile.
+        await Task.Delay(TimeSpan.FromSeconds(5));
+        return 0;
+    }
+
+    /// <returns>Seconds of CPU for a GB, and bytes allocated for a byte.</returns>
+    private async Task<double[]> BackUpAsync()
+    {
+        (TimeSpan cpu, long allocated) = (Environment.CpuUsage.TotalTime, GC.GetTotalAllocatedBytes(precise: true));
+        await using Stream backup = await store.Maintenance.OpenBackupAsync();
+        await backup.CopyToAsync(Stream.Null, 1 << 20);
+        double bytes = backup.Position;
+        return
+        [
+            (Environment.CpuUsage.TotalTime - cpu).TotalSeconds * 1e9 / bytes,
+            (GC.GetTotalAllocatedBytes(precise: true) - allocated) / bytes,
+        ];
+    }
+
+    /// <returns>The p99 and the slowest put, in ms.</returns>
+    private async Task<double[]> TimePutsAsync(bool compacts)
+    {
+        Task compaction = compacts
+            ? store.Maintenance.CompactAsync(store.Status.Revision).AsTask()
+            : Task.CompletedTask;
+        LoadTotals puts = await ClosedLoop.RunAsync(
+            new("put", 32, 3, 0, ValueBytes, Keys),
+            async (_, _) => await store.PutAsync(keys[Random.Shared.Next(Keys)], value) != default,
+            default
+        );
+        await compaction;
+        return [puts.Latency.GetValueAtPercentile(99) / 1e6, puts.Latency.GetValueAtPercentile(100) / 1e6];
+    }
+
+    /// <returns>Calls that ended well in a second, the longest call in seconds, and how many have failed.</returns>
+    private async Task<double[]> ChangeOneKeyAsync(bool adds)
+    {
+        const int Seconds = 6;
+        long began = Stopwatch.GetTimestamp();
+        int good = 0,
+            failed = 0;
+        TimeSpan[] longest = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Task.Run(CallAsync)));
+        return [(double)good / Seconds, longest.Max().TotalSeconds, failed];
+
+        async Task<TimeSpan> CallAsync()
+        {
+            TimeSpan most = default;
+            for (TimeSpan from; (from = Stopwatch.GetElapsedTime(began)).TotalSeconds < Seconds; )
+            {
+                try
+                {
+                    _ = adds ? await store.AddAsync("hot", 1) : await store.UpdateAsync<long>("hot", old => old + 1);
+                    Interlocked.Add(ref good, Stopwatch.GetElapsedTime(began).TotalSeconds < Seconds ? 1 : 0);
+                }
+                catch (LoomException)
+                {
+                    Interlocked.Increment(ref failed);
+                }
+
+                most = TimeSpan.FromTicks(Math.Max(most.Ticks, (Stopwatch.GetElapsedTime(began) - from).Ticks));
+            }
+
+            return most;
+        }
     }
 
     /// <returns>The puts that were acknowledged.</returns>

@@ -5,8 +5,14 @@ using Loom.Bench.Cluster;
 namespace Loom.Bench.Embedded;
 
 /// <summary>Three applications with the library.</summary>
-internal sealed class EmbeddedPeer(string root) : ConsolePeer(root)
+/// <param name="root">Of their data.</param>
+/// <param name="build">The Loom.Bench.dll that they run. Null: this one.</param>
+/// <param name="number">Of that build in a run.</param>
+/// <param name="trips">Round trips in ms: east-west, west-south, east-south.</param>
+internal sealed class EmbeddedPeer(string root, string? build, int number, string trips) : ConsolePeer(root, build)
 {
+    public int Number => number;
+
     public override string Name => "Loom library";
 
     public override string Meaning => "flushed on a majority, applied where it was asked";
@@ -15,12 +21,10 @@ internal sealed class EmbeddedPeer(string root) : ConsolePeer(root)
 
     public override bool Supports(string operation) => false;
 
-    public async Task<double> NumberAsync(int node, string question) =>
-        double.Parse(
-            await AskAsync(node, question)
-                ?? throw new InvalidOperationException($"a node has ended: {Node(node).Tail()}"),
-            CultureInfo.InvariantCulture
-        );
+    public async Task<double[]> NumbersAsync(int node, string question) =>
+        await AskAsync(node, question) is { } line
+            ? [.. line.Split(' ').Select(word => double.Parse(word, CultureInfo.InvariantCulture))]
+            : throw new InvalidOperationException($"a node has ended: {Node(node).Tail()}");
 
     /// <summary>The callers are spread over <paramref name="nodes"/>.</summary>
     public async Task<PutCost> PutAsync(int[] nodes, int callers, int batch, TimeSpan time)
@@ -41,7 +45,9 @@ internal sealed class EmbeddedPeer(string root) : ConsolePeer(root)
     }
 
     protected override IEnumerable<string> NodeArguments(int index, int[] ports, string directory) =>
-        [EmbeddedNode.Role, directory, index.ToString(CultureInfo.InvariantCulture), string.Join(',', ports)];
+        [EmbeddedNode.Role, directory, index.ToString(CultureInfo.InvariantCulture), string.Join(',', ports), trips];
+
+    private async Task<double> NumberAsync(int node, string question) => (await NumbersAsync(node, question))[0];
 
     private Task<double[]> AllocatedAsync() =>
         Task.WhenAll(Enumerable.Range(0, Nodes.Count).Select(node => NumberAsync(node, "allocated")));
