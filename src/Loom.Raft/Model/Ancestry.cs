@@ -32,24 +32,14 @@ internal sealed record Ancestry(ulong Cluster, long FormedAt, IReadOnlyList<ulon
     {
         writer.UInt64(Cluster);
         writer.Int64(FormedAt);
-        writer.Int32(Earlier.Count);
-        foreach (ulong cluster in Earlier)
-        {
-            writer.UInt64(cluster);
-        }
+        writer.List(Earlier, static (writer, cluster) => writer.UInt64(cluster));
     }
 
     /// <exception cref="WireException">Not an ancestry.</exception>
-    public static Ancestry Decode(ref WireReader reader)
-    {
-        (ulong cluster, long formedAt, int count) = (reader.UInt64(), reader.Int64(), reader.Count(8));
-        ulong[] earlier =
-            count <= Lineage.MaxEarlier ? new ulong[count] : throw new WireException($"{count} earlier clusters");
-        for (int i = 0; i < earlier.Length; i++)
-        {
-            earlier[i] = reader.UInt64();
-        }
-
-        return new(cluster, formedAt, earlier);
-    }
+    public static Ancestry Decode(ref WireReader reader) =>
+        new(
+            reader.UInt64(),
+            reader.Int64(),
+            reader.List(8, static (ref item) => item.UInt64(), Lineage.MaxEarlier, "earlier clusters")
+        );
 }

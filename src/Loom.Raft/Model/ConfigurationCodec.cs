@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text;
 
 namespace Loom.Raft.Model;
 
@@ -34,8 +33,8 @@ internal static class ConfigurationCodec
             RequireAscending(ref previous, member.Id);
             writer.UInt64(member.Id.Value);
             writer.UInt64(member.Incarnation);
-            WriteString(writer, member.Name);
-            WriteString(writer, member.Datacenter);
+            writer.ShortText(member.Name);
+            writer.ShortText(member.Datacenter);
             writer.Byte((byte)((int)member.Role | (member.IsStandIn ? StandInBit : 0)));
             WriteStrings(writer, member.PeerUrls);
             WriteStrings(writer, member.ClientUrls);
@@ -102,8 +101,8 @@ internal static class ConfigurationCodec
             RequireAscending(ref previous, id);
             (ulong incarnation, string name, string datacenter) = (
                 reader.UInt64(),
-                ReadString(ref reader),
-                ReadString(ref reader)
+                reader.ShortText(),
+                reader.ShortText()
             );
             int role = reader.Byte();
             members[i] = new Member(
@@ -149,8 +148,8 @@ internal static class ConfigurationCodec
         writer.Byte(checked((byte)settings.Count));
         foreach ((string name, string value) in settings)
         {
-            WriteString(writer, name);
-            WriteString(writer, value);
+            writer.ShortText(name);
+            writer.ShortText(value);
         }
     }
 
@@ -166,13 +165,13 @@ internal static class ConfigurationCodec
         string? previous = null;
         for (int i = 0; i < count; i++)
         {
-            string name = ReadString(ref reader);
+            string name = reader.ShortText();
             if (string.CompareOrdinal(name, previous) <= 0)
             {
                 throw new InvalidDataException("settings of a configuration must be sorted by name, without repeats");
             }
 
-            settings = settings.Add(name, ReadString(ref reader));
+            settings = settings.Add(name, reader.ShortText());
             previous = name;
         }
 
@@ -191,25 +190,21 @@ internal static class ConfigurationCodec
         previous = id;
     }
 
-    private static void WriteString(WireWriter writer, string value) => writer.ShortBlob(Encoding.UTF8.GetBytes(value));
-
     private static void WriteStrings(WireWriter writer, IReadOnlyList<string> values)
     {
         writer.Byte(checked((byte)values.Count));
         foreach (string value in values)
         {
-            WriteString(writer, value);
+            writer.ShortText(value);
         }
     }
-
-    private static string ReadString(ref WireReader reader) => Encoding.UTF8.GetString(reader.ShortBlob());
 
     private static string[] ReadStrings(ref WireReader reader)
     {
         string[] values = new string[reader.Byte()];
         for (int i = 0; i < values.Length; i++)
         {
-            values[i] = ReadString(ref reader);
+            values[i] = reader.ShortText();
         }
 
         return values;

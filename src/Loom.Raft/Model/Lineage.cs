@@ -106,50 +106,30 @@ internal sealed record Lineage
         writer.Int64(Index);
         writer.Int64(FormedAt);
         writer.UInt64(TokenProof);
-        writer.Int32(Terms.Count);
-        foreach (LeaderTerm term in Terms)
+        writer.List(Terms, static (writer, term) =>
         {
             writer.Int64(term.Term);
             writer.UInt64(term.Process);
             writer.Int64(term.First);
-        }
-
-        writer.Int32(Earlier.Count);
-        foreach (EarlierCluster cluster in Earlier)
+        });
+        writer.List(Earlier, static (writer, cluster) =>
         {
             writer.UInt64(cluster.Id);
             writer.UInt64(cluster.TokenProof);
-        }
+        });
     }
 
     /// <exception cref="WireException">Not a lineage.</exception>
-    public static Lineage Decode(ref WireReader reader)
-    {
-        Lineage head = new()
+    public static Lineage Decode(ref WireReader reader) =>
+        new()
         {
             Cluster = reader.UInt64(),
             Index = reader.Int64(),
             FormedAt = reader.Int64(),
             TokenProof = reader.UInt64(),
+            Terms = reader.List(24, static (ref item) => new LeaderTerm(item.Int64(), item.UInt64(), item.Int64())),
+            Earlier = reader.List(16, static (ref item) => new EarlierCluster(item.UInt64(), item.UInt64())),
         };
-        LeaderTerm[] terms = new LeaderTerm[reader.Count(24)];
-        for (int i = 0; i < terms.Length; i++)
-        {
-            terms[i] = new(reader.Int64(), reader.UInt64(), reader.Int64());
-        }
-
-        EarlierCluster[] earlier = new EarlierCluster[reader.Count(16)];
-        for (int i = 0; i < earlier.Length; i++)
-        {
-            earlier[i] = new(reader.UInt64(), reader.UInt64());
-        }
-
-        return head with
-        {
-            Terms = terms,
-            Earlier = earlier,
-        };
-    }
 
     private Lineage Begin(in Entry first)
     {

@@ -6,7 +6,9 @@ namespace Loom.Raft;
 /// <summary>
 /// A growing buffer of little-endian fields. Kept and reused by its owner, whose message limit is its limit.
 /// </summary>
-internal sealed class WireWriter(int capacity = 4096)
+/// <param name="capacity">The first size of the buffer.</param>
+/// <param name="keptBytes"><see cref="Clear"/> drops a buffer that has grown beyond this.</param>
+internal sealed class WireWriter(int capacity = 4096, int keptBytes = 1024 * 1024)
 {
     private byte[] buffer = new byte[capacity];
 
@@ -24,17 +26,21 @@ internal sealed class WireWriter(int capacity = 4096)
     {
         Length = 0;
         // One large entry must not pin its size for the life of the connection.
-        if (buffer.Length > 1024 * 1024)
+        if (buffer.Length > keptBytes)
         {
             buffer = new byte[64 * 1024];
         }
     }
 
+    /// <summary>The next bytes to fill in. An earlier span must not be written any more: the buffer may have moved.</summary>
     public Span<byte> Reserve(int bytes)
     {
         if (buffer.Length - Length < bytes)
         {
-            Array.Resize(ref buffer, Math.Max(buffer.Length * 2, Length + bytes));
+            Array.Resize(
+                ref buffer,
+                Math.Max((int)Math.Min(2L * buffer.Length, Array.MaxLength), checked(Length + bytes))
+            );
         }
         Span<byte> span = buffer.AsSpan(Length, bytes);
         Length += bytes;
@@ -74,15 +80,24 @@ internal sealed class WireWriter(int capacity = 4096)
     /// <summary>UTF-8 with its length.</summary>
     public void Text(string value) => Blob(Encoding.UTF8.GetBytes(value));
 
-    public void Texts(IReadOnlyList<string> values)
+    /// <summary>UTF-8 with a length of two bytes.</summary>
+    public void ShortText(string value) => ShortBlob(Encoding.UTF8.GetBytes(value));
+
+    public void Texts(IReadOnlyList<string> values) => List(values, static (writer, value) => writer.Text(value));
+
+    /// <summary>Count u32, then the items.</summary>
+    public void List<T>(IReadOnlyList<T> items, Action<WireWriter, T> write)
     {
-        UInt32((uint)values.Count);
-        foreach (string value in values)
+        Int32(items.Count);
+        foreach (T item in items)
         {
-            Text(value);
+            write(this, item);
         }
     }
 }
+
+/// <summary>Reads one value.</summary>
+internal delegate T WireDecoder<T>(ref WireReader reader);
 
 /// <summary>
 /// Reads what <see cref="WireWriter"/> wrote. Every length is checked against what is there before anything is
@@ -104,6 +119,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         rest = rest[count..];
         return taken;
     }
+
+    public ReadOnlySpan<byte> TakeRest() => Take(rest.Length);
 
     public byte Byte() => Take(1)[0];
 
@@ -137,6 +154,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     public ReadOnlySpan<byte> ShortBlob() => Take(UInt16());
 
+    public string ShortText() => Encoding.UTF8.GetString(ShortBlob());
+
     public string Text(int maxBytes = 4096)
     {
         ReadOnlySpan<byte> text = Blob();
@@ -161,14 +180,21 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return (int)count;
     }
 
-    public string[] Texts()
+    public string[] Texts() => List(4, static (ref reader) => reader.Text());
+
+    /// <summary>A <see cref="Count"/> of at most <paramref name="maxCount"/>, then the items.</summary>
+    public T[] List<T>(int itemBytes, WireDecoder<T> read, int maxCount = int.MaxValue, string what = "items")
     {
-        string[] texts = new string[Count(4)];
-        for (int i = 0; i < texts.Length; i++)
+        int count = Count(itemBytes);
+        T[] items =
+            count <= maxCount
+                ? new T[count]
+                : throw new WireException($"a list names {count} {what}, at most {maxCount} are allowed");
+        for (int i = 0; i < items.Length; i++)
         {
-            texts[i] = Text();
+            items[i] = read(ref this);
         }
-        return texts;
+        return items;
     }
 
     /// <summary>Nothing may follow: a longer body is of a version we do not know.</summary>

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net.Sockets;
 
 namespace Loom.Raft.Transport;
@@ -13,17 +12,10 @@ namespace Loom.Raft.Transport;
 /// </summary>
 internal sealed class BulkConnection : IDisposable
 {
-    // More is kept for the next message only up to here: one large message must not pin its size for the life of a
-    // transfer.
-    private const int KeptBytes = 1024 * 1024;
-
     private readonly ChannelWire wire;
     private readonly WireWriter output = new(Frame.HeaderSize + Frame.MaxBody);
     private readonly WireWriter piece = new(Frame.HeaderSize + Frame.MaxBody);
-    private readonly byte[] input = new byte[2 * (Frame.HeaderSize + Frame.MaxBody)];
-    private int from;
-    private int filled;
-    private byte[] assembly = [];
+    private readonly FrameReader frames = FrameReader.OfBulk();
 
     /// <param name="wire">Behind its handshake.</param>
     /// <param name="peer">Who stands at the other end.</param>
@@ -58,11 +50,11 @@ internal sealed class BulkConnection : IDisposable
             wire.Send(output.Written);
             return;
         }
-        ReadOnlySpan<byte> rest = output.Written[Frame.HeaderSize..];
-        for (bool first = true; rest.Length > 0; first = false)
+        OutgoingMessage message = new(kind, [output.Memory[Frame.HeaderSize..]]);
+        for (bool isSent = false; !isSent; )
         {
             piece.Clear();
-            Frame.AppendChunk(piece, ref rest, kind, first);
+            isSent = message.AppendFrame(piece);
             wire.Send(piece.Written);
         }
     }
@@ -74,21 +66,16 @@ internal sealed class BulkConnection : IDisposable
     /// <exception cref="SocketException">Broken, or silent for longer than the limit.</exception>
     public (FrameKind Kind, ReadOnlyMemory<byte> Body) Receive(int maxBytes)
     {
-        (FrameKind kind, ReadOnlyMemory<byte> body) = ReceiveFrame();
-        if (kind != FrameKind.ChunkFirst)
+        (FrameKind, ReadOnlyMemory<byte>)? message = null;
+        while (message is null)
         {
-            return body.Length <= maxBytes ? (kind, body) : throw TooLong(body.Length, maxBytes);
+            if (!frames.TryTake(maxBytes, out message, out _))
+            {
+                int read = wire.Receive(frames.MakeRoom().Span);
+                frames.Filled(read > 0 ? read : throw new EndOfStreamException("the peer closed the connection"));
+            }
         }
-        if (body.Length <= Frame.ChunkHeaderSize)
-        {
-            throw new WireException("a chunk without its header");
-        }
-        uint total = BinaryPrimitives.ReadUInt32LittleEndian(body.Span);
-        if (total > (uint)maxBytes)
-        {
-            throw TooLong(total, maxBytes);
-        }
-        return ((FrameKind)body.Span[4], Assemble((int)total, body[Frame.ChunkHeaderSize..]));
+        return message.Value;
     }
 
     public void Dispose()
@@ -96,66 +83,4 @@ internal sealed class BulkConnection : IDisposable
         wire.ForgetTrust();
         PeerDial.HangUp(wire.Socket);
     }
-
-    /// <summary>The memory grows with what arrives, so a peer that lies about the length gets none for it.</summary>
-    private ReadOnlyMemory<byte> Assemble(int total, ReadOnlyMemory<byte> bytes)
-    {
-        if (assembly.Length > KeptBytes)
-        {
-            assembly = [];
-        }
-        int assembled = 0;
-        while (true)
-        {
-            if (bytes.IsEmpty)
-            {
-                throw new WireException("an empty chunk");
-            }
-            if (bytes.Length > total - assembled)
-            {
-                throw new WireException("chunks longer than announced");
-            }
-            if (assembly.Length < assembled + bytes.Length)
-            {
-                Array.Resize(ref assembly, Math.Min(total, Math.Max(assembled + bytes.Length, 2 * assembly.Length)));
-            }
-            bytes.CopyTo(assembly.AsMemory(assembled));
-            assembled += bytes.Length;
-            if (assembled == total)
-            {
-                return assembly.AsMemory(0, total);
-            }
-            (FrameKind kind, bytes) = ReceiveFrame();
-            if (kind != FrameKind.ChunkNext)
-            {
-                throw new WireException($"a frame of kind {(byte)kind} inside a chunked message");
-            }
-        }
-    }
-
-    private (FrameKind, ReadOnlyMemory<byte>) ReceiveFrame()
-    {
-        while (true)
-        {
-            if (Frame.TryRead(input.AsSpan(from, filled - from), out FrameKind kind, out ReadOnlySpan<byte> body))
-            {
-                ReadOnlyMemory<byte> found = input.AsMemory(from + Frame.HeaderSize, body.Length);
-                from += Frame.HeaderSize + body.Length;
-                return (kind, found);
-            }
-            // Only here are the bytes of the frame before overwritten.
-            input.AsSpan(from, filled - from).CopyTo(input);
-            filled -= from;
-            from = 0;
-            int read = wire.Receive(input.AsSpan(filled));
-            if (read == 0)
-            {
-                throw new EndOfStreamException("the peer closed the connection");
-            }
-            filled += read;
-        }
-    }
-
-    private static WireException TooLong(long length, int most) =>
-        new($"a message of {length} bytes, at most {most} are allowed here");
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Net.Sockets;
 using Loom.Raft.Consensus;
@@ -18,11 +17,7 @@ internal sealed class ChannelReceiver(
     ChannelSettings settings
 )
 {
-    private readonly byte[] buffer = new byte[2 * (Frame.HeaderSize + Frame.MaxBody)];
-    private byte[]? assembly;
-    private int announced;
-    private int assembled;
-    private FrameKind assemblyKind;
+    private readonly FrameReader frames = FrameReader.OfChannel();
 
     /// <exception cref="WireException">The peer speaks wrongly.</exception>
     /// <exception cref="IOException">TLS broke.</exception>
@@ -30,65 +25,56 @@ internal sealed class ChannelReceiver(
     public void Run()
     {
         wire.Socket.ReceiveTimeout = (int)(settings.SilenceLimitOf(channel) / 1_000_000);
-        int filled = 0;
-        while (true)
+        while (wire.Receive(frames.MakeRoom().Span) is > 0 and int read)
         {
-            int read = wire.Receive(buffer.AsSpan(filled));
-            if (read == 0)
-            {
-                return;
-            }
-            filled += read;
-            int used = TakeFrames(filled);
-            if (used > 0)
-            {
-                buffer.AsSpan(used, filled - used).CopyTo(buffer);
-                filled -= used;
-            }
+            frames.Filled(read);
+            TakeFrames();
         }
     }
 
-    /// <summary>Hands over all whole frames. Returns their bytes.</summary>
-    private int TakeFrames(int filled)
+    /// <summary>Hands over all whole frames. A decoded message has copies of all its bytes.</summary>
+    private void TakeFrames()
     {
-        int used = 0;
+        bool hasTaken = false;
+        int maxBytes = settings.MaxMessageBytes;
         try
         {
-            while (Frame.TryRead(buffer.AsSpan(used, filled - used), out FrameKind kind, out ReadOnlySpan<byte> body))
+            while (frames.TryTake(maxBytes, out (FrameKind, ReadOnlyMemory<byte>)? message, out bool isChunk))
             {
-                used += Frame.HeaderSize + body.Length;
-                Take(kind, body);
+                hasTaken = true;
+                if (isChunk)
+                {
+                    // Each chunk is a sign of life (P5).
+                    peer.Arrived(new Delivery(FrameKind.ChunkNext, channel, null, 0, 0));
+                }
+                if (message is var (kind, body))
+                {
+                    Take(kind, body.Span, isChunk);
+                }
             }
         }
         finally
         {
             // Also of what came before a wrong frame.
-            if (used > 0)
+            if (hasTaken)
             {
                 peer.Settled();
             }
         }
-        return used;
     }
 
-    private void Take(FrameKind kind, ReadOnlySpan<byte> body)
+    private void Take(FrameKind kind, ReadOnlySpan<byte> body, bool wasChunked)
     {
         switch (kind)
         {
             case FrameKind.Message or FrameKind.Forward:
                 TakeMessage(kind, body);
                 break;
-            case FrameKind.ChunkFirst:
-                StartAssembly(body);
-                break;
-            case FrameKind.ChunkNext:
-                ContinueAssembly(body);
-                break;
-            case FrameKind.Pong:
+            case FrameKind.Pong when !wasChunked:
                 Pong pong = Pong.Decode(body);
                 peer.Arrived(new Delivery(kind, channel, pong, pong.Echo, Frame.HeaderSize));
                 break;
-            case FrameKind.Ping:
+            case FrameKind.Ping when !wasChunked:
                 if (body.Length != 8)
                 {
                     throw new WireException("a ping of the wrong length");
@@ -127,60 +113,5 @@ internal sealed class ChannelReceiver(
             throw new WireException($"a {kind} on the {channel} channel");
         }
         peer.Arrived(new Delivery(kind, channel, message, 0, body.Length));
-    }
-
-    private void StartAssembly(ReadOnlySpan<byte> body)
-    {
-        if (assembly is not null)
-        {
-            throw new WireException("a chunked message inside another");
-        }
-        if (body.Length < 5)
-        {
-            throw new WireException("a chunk without its header");
-        }
-        uint total = BinaryPrimitives.ReadUInt32LittleEndian(body);
-        // Before the array is made: a peer that lies about the length gets no memory for it.
-        if (total > (uint)settings.MaxMessageBytes)
-        {
-            throw new WireException($"a message of {total} bytes, at most {settings.MaxMessageBytes} are allowed");
-        }
-        assemblyKind = (FrameKind)body[4];
-        if (assemblyKind is not (FrameKind.Message or FrameKind.Forward))
-        {
-            throw new WireException($"chunks of a frame of kind {body[4]}");
-        }
-        assembly = ArrayPool<byte>.Shared.Rent((int)total);
-        (announced, assembled) = ((int)total, 0);
-        ContinueAssembly(body[Frame.ChunkHeaderSize..]);
-    }
-
-    private void ContinueAssembly(ReadOnlySpan<byte> bytes)
-    {
-        if (assembly is null)
-        {
-            throw new WireException("a chunk that continues nothing");
-        }
-        // No member sends an empty chunk. Each would cost an event and bring the message no nearer to its end.
-        if (bytes.IsEmpty)
-        {
-            throw new WireException("an empty chunk");
-        }
-        if (bytes.Length > announced - assembled)
-        {
-            throw new WireException("chunks longer than announced");
-        }
-        bytes.CopyTo(assembly.AsSpan(assembled));
-        assembled += bytes.Length;
-        peer.Arrived(new Delivery(FrameKind.ChunkNext, channel, null, 0, 0));
-        if (assembled < announced)
-        {
-            return;
-        }
-        byte[] whole = assembly;
-        assembly = null;
-        // A decoded message has copies of all its bytes.
-        TakeMessage(assemblyKind, whole.AsSpan(0, announced));
-        ArrayPool<byte>.Shared.Return(whole);
     }
 }

@@ -62,7 +62,7 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
             }
             while (output.Length < MostAtOnce && queue.Dequeue(urgentOnly: false, MostAtOnce) is { } message)
             {
-                WriteFrame(message);
+                WriteFrame(KindOf(message), message, Encode);
             }
             taken = output.Length > 0 ? EagerSocket.Send(open.Socket, output.Written) : 0;
             if (taken < output.Length)
@@ -87,11 +87,11 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
             Send(wire);
             if (pong != 0)
             {
-                WriteProbe(FrameKind.Pong, context.Dates.Respond(pong, context.Now()), Pong.Encode);
+                WriteFrame(FrameKind.Pong, context.Dates.Respond(pong, context.Now()), Pong.Encode);
             }
             if (ping != 0)
             {
-                WriteProbe(FrameKind.Ping, ping, static (writer, stamp) => writer.Int64(stamp));
+                WriteFrame(FrameKind.Ping, ping, static (writer, stamp) => writer.Int64(stamp));
             }
             // A chunked message leaves nothing in the output, but what waits behind it was announced by a signal that
             // is already spent.
@@ -112,7 +112,7 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
             took = true;
             if (ChannelQueue.SizeOf(message) <= Frame.MaxBody)
             {
-                WriteFrame(message);
+                WriteFrame(KindOf(message), message, Encode);
                 continue;
             }
             scratch.Clear();
@@ -124,43 +124,32 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
         return took;
     }
 
-    private void WriteFrame(object message)
-    {
-        int start = output.Length;
-        output.Reserve(Frame.HeaderSize);
-        Encode(output, message);
-        Frame.Seal(output.Patch(start), KindOf(message));
-    }
-
     private void SendChunks(ChannelWire wire, FrameKind inner)
     {
-        ReadOnlySpan<byte> rest = scratch.Written;
-        if (rest.Length > context.Settings.MaxMessageBytes)
+        if (scratch.Length > context.Settings.MaxMessageBytes)
         {
             // A bound that no proposal passes (MaxProposalBytes); dropping is all that is left, and it must not be
             // silent.
             context.Log.LogError(
                 RaftEvents.MessageTooLarge,
                 "A message of {Bytes} bytes to {Peer} is above the limit of {Limit} and was dropped",
-                rest.Length,
+                scratch.Length,
                 peer.Target.Title,
                 context.Settings.MaxMessageBytes
             );
             return;
         }
-        for (bool first = true; rest.Length > 0; first = false)
+        OutgoingMessage message = new(inner, [scratch.Memory]);
+        while (!message.AppendFrame(output))
         {
-            Frame.AppendChunk(output, ref rest, inner, first);
             Send(wire);
             // Between two chunks heartbeats, votes and responses pass (P5). They are small, so this cannot recurse.
-            if (rest.Length > 0)
-            {
-                _ = WriteWaiting(wire, urgentOnly: true);
-            }
+            _ = WriteWaiting(wire, urgentOnly: true);
         }
+        Send(wire);
     }
 
-    private void WriteProbe<T>(FrameKind frameKind, T body, Action<WireWriter, T> encode)
+    private void WriteFrame<T>(FrameKind frameKind, T body, Action<WireWriter, T> encode)
     {
         int start = output.Length;
         output.Reserve(Frame.HeaderSize);

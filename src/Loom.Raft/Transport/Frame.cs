@@ -138,25 +138,6 @@ internal static class Frame
         return true;
     }
 
-    /// <summary>
-    /// Appends the next piece of a body that is too long for one frame, as a whole frame; the first one names the
-    /// body's length and kind. Takes it off <paramref name="rest"/>.
-    /// </summary>
-    public static void AppendChunk(WireWriter writer, ref ReadOnlySpan<byte> rest, FrameKind inner, bool first)
-    {
-        int start = writer.Length;
-        writer.Reserve(HeaderSize);
-        if (first)
-        {
-            writer.UInt32((uint)rest.Length);
-            writer.Byte((byte)inner);
-        }
-        int size = Math.Min(rest.Length, MaxBody - ChunkHeaderSize);
-        writer.Bytes(rest[..size]);
-        rest = rest[size..];
-        Seal(writer.Patch(start), first ? FrameKind.ChunkFirst : FrameKind.ChunkNext);
-    }
-
     private static uint Checksum(int length, ReadOnlySpan<byte> covered) =>
         ~Crc32C.Append(Crc32C.Append(Crc32C.Start, length), covered);
 }

@@ -55,12 +55,7 @@ internal static class MembershipCodec
         ulong tag = reader.UInt64();
         long since = reader.Int64();
         string risk = reader.Text();
-        MemberStep[] steps = new MemberStep[reader.Count(LeastStep)];
-        for (int i = 0; i < steps.Length; i++)
-        {
-            steps[i] = DecodeStep(ref reader);
-        }
-
+        MemberStep[] steps = reader.List(LeastStep, DecodeStep);
         (string, string)? setting = reader.Remaining > 0 ? (reader.Text(), reader.Text()) : null;
         reader.End();
         return new ForwardChange(

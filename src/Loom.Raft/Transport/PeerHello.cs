@@ -23,54 +23,54 @@ internal sealed record PeerHello
     public required ChannelKind Channel { get; init; }
 
     /// <summary>Keeps clusters apart before they have an id.</summary>
-    public required ulong TokenHash { get; init; }
+    public ulong TokenHash { get; init; }
 
     /// <summary>Zero: this side has not formed yet.</summary>
-    public required ulong ClusterId { get; init; }
+    public ulong ClusterId { get; init; }
 
     /// <summary>
     /// Not formed: id of the cluster that the sender has agreed to form, which is on its disk; <see cref="Initial"/>
     /// holds the incarnations. Zero: none, or formed.
     /// </summary>
-    public required ulong Proposal { get; init; }
+    public ulong Proposal { get; init; }
 
-    public required MemberId From { get; init; }
+    public MemberId From { get; init; }
 
     /// <summary>Whom the sender believes to stand at this address.</summary>
-    public required MemberId To { get; init; }
+    public MemberId To { get; init; }
 
-    public required ulong Incarnation { get; init; }
+    public ulong Incarnation { get; init; }
 
     /// <summary>
     /// Random number of the sender's process: two processes with copies of one directory have the same incarnation.
     /// </summary>
-    public required ulong Process { get; init; }
+    public ulong Process { get; init; }
 
-    public required string Name { get; init; }
+    public string Name { get; init; } = "";
 
-    public required string Datacenter { get; init; }
+    public string Datacenter { get; init; } = "";
 
-    public required MemberRole Role { get; init; }
+    public MemberRole Role { get; init; } = MemberRole.Learner;
 
-    public required IReadOnlyList<string> PeerUrls { get; init; }
+    public IReadOnlyList<string> PeerUrls { get; init; } = [];
 
-    public required IReadOnlyList<string> ClientUrls { get; init; }
+    public IReadOnlyList<string> ClientUrls { get; init; } = [];
 
     /// <summary>
     /// Hash of the initial members and goal, without incarnations: sides whose lists differ refuse each other.
     /// </summary>
-    public required ulong ConfigurationHash { get; init; }
+    public ulong ConfigurationHash { get; init; }
 
     /// <summary>
     /// The incarnation that the sender's configuration, or its proposal, pins for <see cref="To"/>; zero: none.
     /// </summary>
-    public required ulong PinnedForYou { get; init; }
+    public ulong PinnedForYou { get; init; }
 
     /// <summary>
     /// Forming: the members as listed, of the proposal where there is one. Formed: those at the base of the log; of
     /// record 0, voters with their incarnations.
     /// </summary>
-    public required IReadOnlyList<Member> Initial { get; init; }
+    public IReadOnlyList<Member> Initial { get; init; } = [];
 
     /// <summary>
     /// As "name=value": the settings of the configuration that <see cref="Initial"/> is of. Forming, without a
@@ -117,26 +117,7 @@ internal sealed record PeerHello
     /// In place of this member's own hello, for a caller that does not belong to the cluster: with the token's hash,
     /// the ids and the incarnations he could come back in a member's name.
     /// </summary>
-    public static PeerHello Untold(ChannelKind channel) =>
-        new()
-        {
-            Channel = channel,
-            TokenHash = 0,
-            ClusterId = 0,
-            Proposal = 0,
-            From = MemberId.None,
-            To = MemberId.None,
-            Incarnation = 0,
-            Process = 0,
-            Name = "",
-            Datacenter = "",
-            Role = MemberRole.Learner,
-            PeerUrls = [],
-            ClientUrls = [],
-            ConfigurationHash = 0,
-            PinnedForYou = 0,
-            Initial = [],
-        };
+    public static PeerHello Untold(ChannelKind channel) => new() { Channel = channel };
 
     public void Encode(WireWriter writer)
     {
@@ -156,25 +137,12 @@ internal sealed record PeerHello
         writer.Texts(ClientUrls);
         writer.UInt64(ConfigurationHash);
         writer.UInt64(PinnedForYou);
-        writer.UInt32((uint)Initial.Count);
-        foreach (Member member in Initial)
-        {
-            writer.UInt64(member.Id.Value);
-            writer.UInt64(member.Incarnation);
-            writer.Text(member.Name);
-            writer.Text(member.Datacenter);
-            writer.Byte((byte)member.Role);
-            writer.Texts(member.PeerUrls);
-        }
+        writer.Blob(ConfigurationCodec.Encode(new Configuration(PlacementGoal.Majority, AsListed(Initial), [])));
         writer.Texts(Settings);
         writer.UInt64(Origin);
         writer.Byte((byte)(Seeking ? 1 : 0));
         writer.UInt64(Starts);
-        writer.UInt32((uint)Earlier.Count);
-        foreach (ulong process in Earlier)
-        {
-            writer.UInt64(process);
-        }
+        writer.List(Earlier, static (writer, process) => writer.UInt64(process));
         writer.Int64(LastIndex);
         writer.Int64(ConfigurationIndex);
         writer.UInt64(Leader.Value);
@@ -208,33 +176,17 @@ internal sealed record PeerHello
             ClientUrls = Urls(ref reader),
             ConfigurationHash = reader.UInt64(),
             PinnedForYou = reader.UInt64(),
-            Initial = DecodeMembers(ref reader),
+            Initial = AsListed(DecodeConfiguration(reader.Blob())?.Members ?? []),
             Settings = reader.Texts(),
             Origin = reader.UInt64(),
             Seeking = reader.Byte() != 0,
             Starts = reader.UInt64(),
-            Earlier = DecodeEarlier(ref reader),
+            Earlier = reader.List(8, static (ref item) => item.UInt64(), StartCount.MaxEarlier, "earlier processes"),
             LastIndex = reader.Int64(),
             ConfigurationIndex = reader.Int64(),
             Leader = new MemberId(reader.UInt64()),
             Current = DecodeConfiguration(reader.Blob()),
         };
-    }
-
-    private static ulong[] DecodeEarlier(ref WireReader reader)
-    {
-        ulong[] earlier = new ulong[reader.Count(8)];
-        if (earlier.Length > StartCount.MaxEarlier)
-        {
-            throw new WireException(
-                $"a hello names {earlier.Length} earlier processes, at most {StartCount.MaxEarlier} are allowed"
-            );
-        }
-        for (int i = 0; i < earlier.Length; i++)
-        {
-            earlier[i] = reader.UInt64();
-        }
-        return earlier;
     }
 
     private static Configuration? DecodeConfiguration(ReadOnlySpan<byte> bytes)
@@ -253,40 +205,12 @@ internal sealed record PeerHello
         }
     }
 
-    private static Member[] DecodeMembers(ref WireReader reader)
-    {
-        Member[] members = new Member[reader.Count(8 + 8 + 4 + 4 + 1 + 4)];
-        MemberId previous = MemberId.None;
-        for (int i = 0; i < members.Length; i++)
-        {
-            MemberId id = new(reader.UInt64());
-            if (id <= previous)
-            {
-                throw new WireException(
-                    $"members of a hello must be sorted by id, without repeats: {id} follows {previous}"
-                );
-            }
-            previous = id;
-            members[i] = new Member(
-                id,
-                reader.UInt64(),
-                reader.Text(),
-                reader.Text(),
-                (MemberRole)reader.Byte(),
-                Urls(ref reader),
-                []
-            );
-        }
-        return members;
-    }
+    /// <summary>The initial members go into the cluster id. Client URLs and the mark of a stand-in must not change it.</summary>
+    private static Member[] AsListed(IReadOnlyList<Member> members) =>
+        [.. members.Select(member => member with { ClientUrls = [], IsStandIn = false })];
 
-    private static string[] Urls(ref WireReader reader)
-    {
-        string[] urls = reader.Texts();
-        return urls.Length <= MaxUrls
-            ? urls
-            : throw new WireException($"{urls.Length} URLs of one member, at most {MaxUrls} are allowed");
-    }
+    private static string[] Urls(ref WireReader reader) =>
+        reader.List(4, static (ref item) => item.Text(), MaxUrls, "URLs of one member");
 }
 
 /// <summary>Why a channel was refused; the text says it in words. Values are on the wire: never renumber.</summary>

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
@@ -11,17 +10,12 @@ namespace Loom.Raft.Transport;
 /// </summary>
 internal sealed class PolledConnection : IDisposable
 {
-    private const int LongestFrame = Frame.HeaderSize + Frame.MaxBody;
-
     private readonly ChannelWire wire;
     private readonly PolledStream stream;
     private readonly SslStream? tls;
     private readonly Queue<OutgoingMessage> outgoing = new();
-    private byte[] input = new byte[4096];
-    private int from;
-    private int filled;
+    private readonly FrameReader frames = FrameReader.OfObserver();
     private Task<int>? decrypting;
-    private (FrameKind Kind, int Length, WireWriter Bytes)? assembly;
 
     /// <param name="wire">Behind its handshake. This connection owns it and its socket from now on.</param>
     public PolledConnection(ChannelWire wire)
@@ -68,15 +62,12 @@ internal sealed class PolledConnection : IDisposable
     /// <summary>Takes one frame at most. Null: no whole message yet. The body is valid until the next call.</summary>
     public (FrameKind Kind, ReadOnlyMemory<byte> Body)? Receive(int mostBytes)
     {
-        if (!Frame.TryRead(input.AsSpan(from, filled - from), out FrameKind kind, out ReadOnlySpan<byte> found))
+        if (!frames.TryTake(mostBytes, out (FrameKind, ReadOnlyMemory<byte>)? message, out _))
         {
             IsReadable = Fill();
-            return null;
         }
 
-        ReadOnlyMemory<byte> body = input.AsMemory(from + Frame.HeaderSize, found.Length);
-        from += Frame.HeaderSize + body.Length;
-        return kind == FrameKind.ChunkFirst || assembly is not null ? Assemble(kind, body, mostBytes) : (kind, body);
+        return message;
     }
 
     public void Dispose()
@@ -88,18 +79,8 @@ internal sealed class PolledConnection : IDisposable
     /// <summary>False: nothing has come.</summary>
     private bool Fill()
     {
-        if (decrypting is null)
-        {
-            input.AsSpan(from, filled - from).CopyTo(input);
-            (filled, from) = (filled - from, 0);
-            if (filled == input.Length)
-            {
-                Array.Resize(ref input, LongestFrame);
-            }
-        }
-
-        int? read = tls is null ? stream.Receive(input.AsSpan(filled)) : Decrypt(tls);
-        filled += read == 0 ? throw new EndOfStreamException("the peer closed the connection") : read ?? 0;
+        int? read = tls is null ? stream.Receive(frames.MakeRoom().Span) : Decrypt(tls);
+        frames.Filled(read == 0 ? throw new EndOfStreamException("the peer closed the connection") : read ?? 0);
         return read is not null;
     }
 
@@ -107,7 +88,7 @@ internal sealed class PolledConnection : IDisposable
     private int? Decrypt(SslStream secured)
     {
         stream.Resume();
-        decrypting ??= secured.ReadAsync(input.AsMemory(filled)).AsTask();
+        decrypting ??= secured.ReadAsync(frames.MakeRoom()).AsTask();
         if (decrypting is not { IsCompleted: true } done)
         {
             return null;
@@ -115,34 +96,5 @@ internal sealed class PolledConnection : IDisposable
 
         decrypting = null;
         return done.GetAwaiter().GetResult();
-    }
-
-    /// <summary>The memory grows with what arrives, so a wrong length gets none.</summary>
-    private (FrameKind, ReadOnlyMemory<byte>)? Assemble(FrameKind kind, ReadOnlyMemory<byte> body, int mostBytes)
-    {
-        if (assembly is null)
-        {
-            uint length =
-                body.Length > Frame.ChunkHeaderSize
-                    ? BinaryPrimitives.ReadUInt32LittleEndian(body.Span)
-                    : uint.MaxValue;
-            assembly =
-                length <= mostBytes
-                    ? ((FrameKind)body.Span[4], (int)length, new WireWriter())
-                    : throw new WireException(
-                        $"a message of more than {mostBytes} bytes, or a chunk without its header"
-                    );
-            (kind, body) = (FrameKind.ChunkNext, body[Frame.ChunkHeaderSize..]);
-        }
-
-        (FrameKind inner, int total, WireWriter whole) = assembly.Value;
-        if (kind != FrameKind.ChunkNext || body.IsEmpty || body.Length > total - whole.Length)
-        {
-            throw new WireException("a frame that does not continue its message");
-        }
-
-        whole.Bytes(body.Span);
-        assembly = whole.Length < total ? assembly : null;
-        return assembly is null ? (inner, whole.Memory) : null;
     }
 }

@@ -47,20 +47,30 @@ public sealed class HelloTests
     public void Members_out_of_order_and_too_many_urls_are_refused()
     {
         PeerHello good = Proposing();
-        Assert.That(
-            () => Decode(Encoded(good with { Initial = [.. good.Initial.Reverse()] })),
-            Throws.InstanceOf<WireException>()
-        );
-        Assert.That(
-            () => Decode(Encoded(good with { Initial = [good.Initial[0], good.Initial[0]] })),
-            Throws.InstanceOf<WireException>()
-        );
+        // The encoder refuses such lists too, so the id of the second member is changed in the bytes.
+        foreach (ulong id in (ulong[])[good.Initial[0].Id.Value - 1, good.Initial[0].Id.Value])
+        {
+            byte[] bytes = Encoded(good);
+            int second = bytes.AsSpan().LastIndexOf(BitConverter.GetBytes(good.Initial[1].Id.Value));
+            BitConverter.GetBytes(id).CopyTo(bytes, second);
+            Assert.That(() => Decode(bytes), Throws.InstanceOf<WireException>().With.Message.Contains("sorted by id"));
+        }
         string[] many = [.. Enumerable.Repeat("u", 256)];
         Assert.That(() => Decode(Encoded(good with { PeerUrls = many })), Throws.InstanceOf<WireException>());
         Assert.That(
-            () => Decode(Encoded(good with { Initial = [good.Initial[0] with { PeerUrls = many }] })),
-            Throws.InstanceOf<WireException>()
+            () => Encoded(good with { Initial = [good.Initial[0] with { PeerUrls = many }] }),
+            Throws.InstanceOf<OverflowException>(),
+            "their count is one byte"
         );
+    }
+
+    [Test]
+    public void Initial_members_arrive_without_what_would_change_the_cluster_id()
+    {
+        PeerHello good = Proposing();
+        Member marked = good.Initial[0] with { ClientUrls = ["http://a:1"], IsStandIn = true };
+        Member read = Decode(Encoded(good with { Initial = [marked] })).Initial.Single();
+        Assert.That((read.Id, read.ClientUrls.Count, read.IsStandIn), Is.EqualTo((marked.Id, 0, false)));
     }
 
     /// <summary>Formed and forming checks, bytes of a proposing and of a formed peer, changed at will.</summary>

@@ -1,0 +1,140 @@
+using System.Buffers;
+
+namespace Loom.Raft.Transport;
+
+/// <summary>
+/// Turns the bytes of a connection into messages: it finds the frames, and joins chunks. It does no I/O. Its owner takes
+/// frames until none is left, reads into <see cref="MakeRoom"/>, and calls <see cref="Filled"/>. One thread uses it.
+/// </summary>
+internal sealed class FrameReader
+{
+    private const int LongestFrame = Frame.HeaderSize + Frame.MaxBody;
+
+    private readonly int keptBytes;
+    private readonly bool isChannel;
+    private byte[] input;
+    private int from;
+    private int filled;
+    private byte[] assembly = [];
+    private int assembled;
+
+    /// <summary>The message whose chunks are arriving. Null: there is none.</summary>
+    private (FrameKind Kind, int Length)? announced;
+
+    private FrameReader(int inputBytes, int keptBytes, bool isChannel) =>
+        (input, this.keptBytes, this.isChannel) = (new byte[inputBytes], keptBytes, isChannel);
+
+    /// <summary>Whole frames may pass between the chunks (P5). Long appends are common, so their arrays are pooled.</summary>
+    public static FrameReader OfChannel() => new(2 * LongestFrame, keptBytes: 0, isChannel: true);
+
+    /// <summary>It keeps up to 1 MiB for the next message. One larger message must not pin its size for a whole transfer.</summary>
+    public static FrameReader OfBulk() => new(2 * LongestFrame, keptBytes: 1024 * 1024, isChannel: false);
+
+    /// <summary>It begins small and keeps nothing, because a member has many observers.</summary>
+    public static FrameReader OfObserver() => new(4096, keptBytes: 0, isChannel: false);
+
+    /// <summary>Where the next bytes go. This moves the buffer, so no read into it may be pending.</summary>
+    public Memory<byte> MakeRoom()
+    {
+        input.AsSpan(from, filled - from).CopyTo(input);
+        (filled, from) = (filled - from, 0);
+        if (filled == input.Length)
+        {
+            Array.Resize(ref input, LongestFrame);
+        }
+        return input.AsMemory(filled);
+    }
+
+    public void Filled(int bytes) => filled += bytes;
+
+    /// <summary>Takes one frame. False: more bytes are needed.</summary>
+    /// <param name="maxBytes">A longer message is refused before its bytes are kept.</param>
+    /// <param name="message">What this frame completes, or null. The body is valid until the next call.</param>
+    /// <param name="isChunk">The frame was a piece of a longer message.</param>
+    /// <exception cref="WireException">The peer speaks wrongly.</exception>
+    public bool TryTake(int maxBytes, out (FrameKind Kind, ReadOnlyMemory<byte> Body)? message, out bool isChunk)
+    {
+        (message, isChunk) = (null, false);
+        ReleaseAssembly();
+        if (!Frame.TryRead(input.AsSpan(from, filled - from), out FrameKind kind, out ReadOnlySpan<byte> body))
+        {
+            return false;
+        }
+        int start = from + Frame.HeaderSize;
+        from = start + body.Length;
+        isChunk = kind is FrameKind.ChunkFirst or FrameKind.ChunkNext;
+        if (isChunk)
+        {
+            message = Append(kind == FrameKind.ChunkFirst ? Begin(body, maxBytes) : body);
+            return true;
+        }
+        if (announced is not null && !isChannel)
+        {
+            throw new WireException($"a frame of kind {(byte)kind} inside a chunked message");
+        }
+        message = (kind, input.AsMemory(start, Allowed((uint)body.Length, maxBytes)));
+        return true;
+    }
+
+    /// <summary>Reads the header of a first chunk, and returns the bytes behind it.</summary>
+    private ReadOnlySpan<byte> Begin(ReadOnlySpan<byte> chunk, int maxBytes)
+    {
+        if (announced is not null)
+        {
+            throw new WireException("a chunked message inside another");
+        }
+        WireReader reader = new(chunk);
+        int length = Allowed(reader.UInt32(), maxBytes);
+        (announced, assembled) = (((FrameKind)reader.Byte(), length), 0);
+        if (isChannel)
+        {
+            assembly = ArrayPool<byte>.Shared.Rent(length);
+        }
+        return chunk[Frame.ChunkHeaderSize..];
+    }
+
+    private (FrameKind, ReadOnlyMemory<byte>)? Append(ReadOnlySpan<byte> bytes)
+    {
+        (FrameKind kind, int length) = announced ?? throw new WireException("a chunk that continues nothing");
+        // No member sends an empty chunk. Each would cost an event and bring the message no nearer to its end.
+        if (bytes.IsEmpty)
+        {
+            throw new WireException("an empty chunk");
+        }
+        if (bytes.Length > length - assembled)
+        {
+            throw new WireException("chunks longer than announced");
+        }
+        // Without the pool the memory grows with what arrives, so a peer that lies about the length gets none for it.
+        if (assembly.Length < assembled + bytes.Length)
+        {
+            Array.Resize(ref assembly, Math.Min(length, Math.Max(assembled + bytes.Length, 2 * assembly.Length)));
+        }
+        bytes.CopyTo(assembly.AsSpan(assembled));
+        assembled += bytes.Length;
+        if (assembled < length)
+        {
+            return null;
+        }
+        announced = null;
+        return (kind, assembly.AsMemory(0, length));
+    }
+
+    private void ReleaseAssembly()
+    {
+        if (announced is not null || assembly.Length <= keptBytes)
+        {
+            return;
+        }
+        if (isChannel)
+        {
+            ArrayPool<byte>.Shared.Return(assembly);
+        }
+        assembly = [];
+    }
+
+    private static int Allowed(uint length, int maxBytes) =>
+        length <= (uint)maxBytes
+            ? (int)length
+            : throw new WireException($"a message of {length} bytes, at most {maxBytes} are allowed here");
+}
