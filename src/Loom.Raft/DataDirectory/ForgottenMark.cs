@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text;
 using Loom.Raft.Platform;
 
@@ -15,21 +14,19 @@ namespace Loom.Raft.DataDirectory;
 internal static class ForgottenMark
 {
     public const string FileName = "forgotten";
-    private const uint Magic = 0x47464D4C; // "LMFG"
-    private const ushort Version = 1;
-    private const int HeadBytes = 12;
     private const int MaxText = 4096;
+
+    // "LMFG"
+    private static readonly SmallFileFormat Format = new(0x47464D4C, version: 1);
 
     /// <summary>Durable on return.</summary>
     public static void Write(IFileSystem files, string directory, string what)
     {
         byte[] text = Encoding.UTF8.GetBytes(what);
         text = text.Length > MaxText ? text[..MaxText] : text;
-        byte[] bytes = [.. new byte[HeadBytes], .. text];
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(6), (ushort)text.Length);
         try
         {
-            SmallFile.Replace(files, directory, FileName, SmallFile.Seal(bytes, Magic, Version));
+            SmallFile.Replace(files, directory, FileName, Format.Seal(text, extra: text.Length));
         }
         catch (NoSpaceException)
         {
@@ -44,19 +41,17 @@ internal static class ForgottenMark
     /// <exception cref="CorruptionException">There is one.</exception>
     public static void RequireNone(IFileSystem files, string directory)
     {
-        if (SmallFile.Read(files, $"{directory}/{FileName}", HeadBytes + MaxText) is not { } bytes)
+        if (SmallFile.Read(files, $"{directory}/{FileName}", SmallFileFormat.HeadBytes + MaxText) is not { } bytes)
         {
             return;
         }
 
-        ReadOnlySpan<byte> read = bytes;
         bool intact =
-            SmallFile.IsIntact(read, Magic)
-            && read.Length == HeadBytes + BinaryPrimitives.ReadUInt16LittleEndian(read[6..]);
+            Format.IsIntact(bytes) && bytes.Length == SmallFileFormat.HeadBytes + SmallFileFormat.ExtraOf(bytes);
         throw OutOfDate(
             directory,
             intact
-                ? Encoding.UTF8.GetString(read[HeadBytes..])
+                ? Encoding.UTF8.GetString(bytes.AsSpan(SmallFileFormat.HeadBytes))
                 : "it says that this directory is out of date, in words that are damaged or found no space"
         );
     }

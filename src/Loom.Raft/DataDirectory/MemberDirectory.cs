@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Loom.Platform;
+using Loom.Raft.Consensus;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
@@ -30,9 +31,9 @@ internal sealed class MemberDirectory : IDisposable
     private readonly RaftNodeOptions options;
     private readonly string path;
     private readonly Func<string, IDisposable> acquire;
+    private readonly SeededRandom random;
     private IDisposable hold;
     private bool staysLocked;
-    private ulong seed;
 
     private MemberDirectory(
         IFileSystem files,
@@ -45,7 +46,7 @@ internal sealed class MemberDirectory : IDisposable
         this.files = files;
         this.options = options;
         this.path = path;
-        this.seed = seed;
+        random = new SeededRandom(seed);
         Process = seed | 1;
         this.acquire = acquire;
         hold = acquire(path);
@@ -124,7 +125,7 @@ internal sealed class MemberDirectory : IDisposable
         LogIdentity whose = new(Identity.ClusterId, Identity.Id);
         try
         {
-            return LogDirectory.Open(files, LogPath, whose, Draw(ref seed));
+            return LogDirectory.Open(files, LogPath, whose, Draw());
         }
         catch (Exception e) when (e is CorruptionException or UnreadableException)
         {
@@ -151,7 +152,7 @@ internal sealed class MemberDirectory : IDisposable
     {
         try
         {
-            LogRewrite.Run(files, LogPath, repaired, Draw(ref seed), new DurableLogOptions());
+            LogRewrite.Run(files, LogPath, repaired, Draw(), new DurableLogOptions());
         }
         catch (IOException e)
         {
@@ -298,7 +299,7 @@ internal sealed class MemberDirectory : IDisposable
             LogPath,
             new LogIdentity(formed.ClusterId, formed.Id),
             first,
-            Draw(ref seed),
+            Draw(),
             start: start
         );
         try
@@ -356,7 +357,7 @@ internal sealed class MemberDirectory : IDisposable
     private MemberIdentity NewIdentity() =>
         new(
             InitialConfiguration.IdOf(options.ClusterToken, options.Name),
-            Draw(ref seed),
+            Draw(),
             options.Name,
             options.ClusterToken,
             0,
@@ -405,11 +406,6 @@ internal sealed class MemberDirectory : IDisposable
         }
     }
 
-    private static ulong Draw(ref ulong state)
-    {
-        ulong z = state += 0x9E3779B97F4A7C15;
-        z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;
-        z = (z ^ (z >> 27)) * 0x94D049BB133111EB;
-        return (z ^ (z >> 31)) | 1;
-    }
+    /// <summary>Never zero.</summary>
+    private ulong Draw() => random.Next() | 1;
 }

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using System.Text;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.DataDirectory;
@@ -32,9 +30,13 @@ internal sealed record MemberIdentity(
 )
 {
     public const string FileName = "cluster";
-    private const uint Magic = 0x44494D4C; // "LMID"
-    private const ushort Version = 3;
-    private const int HeadBytes = 12;
+
+    // "LMID"
+    private static readonly SmallFileFormat Format = new(
+        0x44494D4C,
+        version: 3,
+        "This directory cannot prove which member it was, so it must not vote: move it away and let the member join again with an empty one."
+    );
 
     /// <summary>
     /// True once the initial configuration is agreed and its log made. Before that the member neither votes nor
@@ -56,12 +58,14 @@ internal sealed record MemberIdentity(
     public static MemberIdentity? Read(IFileSystem files, string directory)
     {
         string path = $"{directory}/{FileName}";
-        return SmallFile.Read(files, path, HeadBytes + ushort.MaxValue + 1) is { } bytes ? Decode(path, bytes) : null;
+        return SmallFile.Read(files, path, SmallFileFormat.HeadBytes + ushort.MaxValue + 1) is { } bytes
+            ? Format.Open(path, bytes, (ref reader) => Decode(ref reader, SmallFileFormat.ExtraOf(bytes)))
+            : null;
     }
 
     /// <summary>What is wrong with a directory that holds something of a member, but not whose.</summary>
     public static CorruptionException Missing(string directory) =>
-        Damage($"{directory}/{FileName}", 0, "it is missing");
+        Format.Damage($"{directory}/{FileName}", 0, "it is missing");
 
     /// <summary>Replaces the file atomically; durable on return. A crash leaves the old one or the new one.</summary>
     public void Write(IFileSystem files, string directory) => SmallFile.Replace(files, directory, FileName, Encode());
@@ -84,80 +88,24 @@ internal sealed record MemberIdentity(
 
     private byte[] Encode()
     {
-        byte[] name = Encoding.UTF8.GetBytes(Name),
-            token = Encoding.UTF8.GetBytes(Token);
-        byte[] bytes = new byte[HeadBytes + 32 + 4 + name.Length + token.Length + 8];
-        Span<byte> at = bytes;
-        BinaryPrimitives.WriteUInt16LittleEndian(at[6..], checked((ushort)(bytes.Length - HeadBytes)));
-        BinaryPrimitives.WriteUInt64LittleEndian(at[12..], Id.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(at[20..], Incarnation);
-        BinaryPrimitives.WriteUInt64LittleEndian(at[28..], ClusterId);
-        BinaryPrimitives.WriteUInt64LittleEndian(at[36..], ConfigurationHash);
-        at = WriteString(at[44..], name);
-        BinaryPrimitives.WriteUInt64LittleEndian(WriteString(at, token), Origin);
-        return SmallFile.Seal(bytes, Magic, Version);
+        WireWriter writer = new();
+        writer.UInt64(Id.Value);
+        writer.UInt64(Incarnation);
+        writer.UInt64(ClusterId);
+        writer.UInt64(ConfigurationHash);
+        writer.ShortText(Name);
+        writer.ShortText(Token);
+        writer.UInt64(Origin);
+        return Format.Seal(writer.Written, extra: writer.Length);
     }
 
-    private static MemberIdentity Decode(string path, ReadOnlySpan<byte> bytes)
+    private static MemberIdentity Decode(ref WireReader reader, int length)
     {
-        if (bytes.Length < HeadBytes || BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic)
-        {
-            throw Damage(path, 0, "it is not an identity file");
-        }
-        int length = BinaryPrimitives.ReadUInt16LittleEndian(bytes[6..]);
-
-        // The checksum comes first: a flipped bit in the version is damage, not a newer format.
-        if (bytes.Length != HeadBytes + length || !SmallFile.IsIntact(bytes, Magic))
-        {
-            throw Damage(path, 8, "its checksum does not match");
-        }
-        SmallFile.RequireVersion(path, bytes, Version);
-
-        try
-        {
-            ReadOnlySpan<byte> at = bytes[44..];
-            string name = ReadString(ref at),
-                token = ReadString(ref at);
-            ulong origin = BinaryPrimitives.ReadUInt64LittleEndian(at);
-            MemberIdentity identity = new(
-                new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[12..])),
-                BinaryPrimitives.ReadUInt64LittleEndian(bytes[20..]),
-                name,
-                token,
-                BinaryPrimitives.ReadUInt64LittleEndian(bytes[28..]),
-                BinaryPrimitives.ReadUInt64LittleEndian(bytes[36..]),
-                origin
-            );
-            return identity.Id.IsNone || at.Length != sizeof(ulong)
-                ? throw Damage(path, 12, "its fields contradict each other")
-                : identity;
-        }
-        catch (ArgumentOutOfRangeException)
-        {
-            throw Damage(path, 44, "a text is longer than the file");
-        }
-    }
-
-    private static CorruptionException Damage(string path, long offset, string what) =>
-        new(
-            path,
-            offset,
-            what,
-            "This directory cannot prove which member it was, so it must not vote: move it away and let the member join again with an empty one."
-        );
-
-    private static Span<byte> WriteString(Span<byte> at, byte[] text)
-    {
-        BinaryPrimitives.WriteUInt16LittleEndian(at, checked((ushort)text.Length));
-        text.CopyTo(at[2..]);
-        return at[(2 + text.Length)..];
-    }
-
-    private static string ReadString(ref ReadOnlySpan<byte> at)
-    {
-        int length = BinaryPrimitives.ReadUInt16LittleEndian(at);
-        string text = Encoding.UTF8.GetString(at.Slice(2, length));
-        at = at[(2 + length)..];
-        return text;
+        bool isWhole = reader.Remaining == length;
+        (MemberId id, ulong incarnation) = (new MemberId(reader.UInt64()), reader.UInt64());
+        (ulong cluster, ulong hash) = (reader.UInt64(), reader.UInt64());
+        (string name, string token) = (reader.ShortText(), reader.ShortText());
+        MemberIdentity identity = new(id, incarnation, name, token, cluster, hash, reader.UInt64());
+        return isWhole && !id.IsNone ? identity : throw new WireException("its fields contradict each other");
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Raft.Transport;
@@ -20,11 +19,11 @@ namespace Loom.Raft.DataDirectory;
 internal sealed class PeerMemory
 {
     public const string FileName = "peers";
-    private const uint Magic = 0x4D504D4C; // "LMPM"
-    private const ushort Version = 1;
-    private const int HeadBytes = 12;
     private const int RowBytes = 32;
     private const int MaxPeers = 64;
+
+    // "LMPM"
+    private static readonly SmallFileFormat Format = new(0x4D504D4C, version: 1);
 
     private readonly SortedDictionary<MemberId, Remembered> peers = [];
     private bool isUnwritten;
@@ -138,18 +137,15 @@ internal sealed class PeerMemory
 
     public byte[] Encode()
     {
-        byte[] bytes = new byte[HeadBytes + peers.Count * RowBytes];
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(6), (ushort)peers.Count);
-        Span<byte> at = bytes.AsSpan(HeadBytes);
+        WireWriter writer = new();
         foreach ((MemberId id, Remembered known) in peers)
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(at, id.Value);
-            BinaryPrimitives.WriteUInt64LittleEndian(at[8..], known.Incarnation);
-            BinaryPrimitives.WriteUInt64LittleEndian(at[16..], known.Starts);
-            BinaryPrimitives.WriteUInt64LittleEndian(at[24..], known.Process);
-            at = at[RowBytes..];
+            writer.UInt64(id.Value);
+            writer.UInt64(known.Incarnation);
+            writer.UInt64(known.Starts);
+            writer.UInt64(known.Process);
         }
-        return SmallFile.Seal(bytes, Magic, Version);
+        return Format.Seal(writer.Written, extra: peers.Count);
     }
 
     /// <summary>
@@ -157,34 +153,30 @@ internal sealed class PeerMemory
     /// </summary>
     public static PeerMemory Read(IFileSystem files, string directory, out string? trouble)
     {
-        PeerMemory memory = new();
         string path = $"{directory}/{FileName}";
         trouble = null;
-        if (SmallFile.Read(files, path, HeadBytes + MaxPeers * RowBytes + 1) is not { } bytes)
+        if (SmallFile.Read(files, path, SmallFileFormat.HeadBytes + MaxPeers * RowBytes + 1) is not { } bytes)
         {
-            return memory;
+            return new();
         }
-
-        ReadOnlySpan<byte> read = bytes;
-        int count = read.Length < HeadBytes ? -1 : BinaryPrimitives.ReadUInt16LittleEndian(read[6..]);
-        if (
-            count is < 0 or > MaxPeers
-            || read.Length != HeadBytes + count * RowBytes
-            || !SmallFile.IsIntact(read, Magic)
-            || BinaryPrimitives.ReadUInt16LittleEndian(read[4..]) != Version
-        )
+        try
+        {
+            return Format.Open(path, bytes, (ref reader) => Decode(ref reader, SmallFileFormat.ExtraOf(bytes)));
+        }
+        catch (RaftException)
         {
             trouble =
                 $"{path} is damaged or of another version; how often the other members were started is learned anew";
-            return memory;
+            return new();
         }
-        for (ReadOnlySpan<byte> at = read[HeadBytes..]; at.Length > 0; at = at[RowBytes..])
+    }
+
+    private static PeerMemory Decode(ref WireReader reader, int count)
+    {
+        PeerMemory memory = new();
+        for (int i = 0; i < count; i++)
         {
-            memory.peers[new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(at))] = new Remembered(
-                BinaryPrimitives.ReadUInt64LittleEndian(at[8..]),
-                BinaryPrimitives.ReadUInt64LittleEndian(at[16..]),
-                BinaryPrimitives.ReadUInt64LittleEndian(at[24..])
-            );
+            memory.peers[new MemberId(reader.UInt64())] = new(reader.UInt64(), reader.UInt64(), reader.UInt64());
         }
         return memory;
     }

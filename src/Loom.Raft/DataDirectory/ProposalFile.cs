@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using Loom.Platform;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
 
@@ -17,10 +15,14 @@ namespace Loom.Raft.DataDirectory;
 internal static class ProposalFile
 {
     public const string FileName = "proposal";
-    private const uint Magic = 0x52504D4C; // "LMPR"
-    private const ushort Version = 1;
-    private const int HeadBytes = 20;
     private const int MaxBytes = 1024 * 1024;
+
+    // "LMPR"
+    private static readonly SmallFileFormat Format = new(
+        0x52504D4C,
+        version: 1,
+        "This directory cannot prove what it has agreed to, so it must not vote: move it away and let the member join again with an empty one."
+    );
 
     /// <summary>The proposal in a data directory, or null in one that never made any.</summary>
     /// <exception cref="CorruptionException">The file is damaged, or is another directory's.</exception>
@@ -34,45 +36,22 @@ internal static class ProposalFile
     /// <summary>Durable on return. A crash leaves the old one or the new one.</summary>
     public static void Write(IFileSystem files, string directory, MemberIdentity identity, Configuration proposal)
     {
-        byte[] bytes = [.. new byte[HeadBytes], .. ConfigurationCodec.Encode(proposal)];
-        BinaryPrimitives.WriteUInt64LittleEndian(
-            bytes.AsSpan(12),
-            InitialConfiguration.ClusterId(proposal, identity.Token, identity.Origin)
-        );
-        SmallFile.Replace(files, directory, FileName, SmallFile.Seal(bytes, Magic, Version));
+        WireWriter writer = new();
+        writer.UInt64(InitialConfiguration.ClusterId(proposal, identity.Token, identity.Origin));
+        writer.Bytes(ConfigurationCodec.Encode(proposal));
+        SmallFile.Replace(files, directory, FileName, Format.Seal(writer.Written));
     }
 
-    private static Configuration Decode(string path, ReadOnlySpan<byte> bytes, MemberIdentity identity)
+    private static Configuration Decode(string path, byte[] bytes, MemberIdentity identity)
     {
-        if (bytes.Length < HeadBytes || BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic)
-        {
-            throw Damage(path, 0, "it is not a proposal file");
-        }
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Crc32C.OfHeader(bytes))
-        {
-            throw Damage(path, 8, "its checksum does not match");
-        }
-        SmallFile.RequireVersion(path, bytes, Version);
-        try
-        {
-            Configuration proposal = ConfigurationCodec.Decode(bytes[HeadBytes..]);
-            bool ours =
-                proposal.Find(identity.Id)?.Incarnation == identity.Incarnation
-                && InitialConfiguration.ClusterId(proposal, identity.Token, identity.Origin)
-                    == BinaryPrimitives.ReadUInt64LittleEndian(bytes[12..]);
-            return ours ? proposal : throw Damage(path, 12, "it was made in another directory");
-        }
-        catch (InvalidDataException e)
-        {
-            throw Damage(path, HeadBytes, e.Message);
-        }
-    }
-
-    private static CorruptionException Damage(string path, long offset, string what) =>
-        new(
-            path,
-            offset,
-            what,
-            "This directory cannot prove what it has agreed to, so it must not vote: move it away and let the member join again with an empty one."
+        (ulong cluster, Configuration proposal) = Format.Open(path, bytes, static (ref reader) =>
+            (reader.UInt64(), ConfigurationCodec.Decode(reader.TakeRest()))
         );
+        bool ours =
+            proposal.Find(identity.Id)?.Incarnation == identity.Incarnation
+            && InitialConfiguration.ClusterId(proposal, identity.Token, identity.Origin) == cluster;
+        return ours
+            ? proposal
+            : throw Format.Damage(path, SmallFileFormat.HeadBytes, "it was made in another directory");
+    }
 }

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
-using Loom.Platform;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
@@ -33,13 +32,16 @@ internal sealed record RestoredFile(
 {
     public const string FileName = "restored";
     public const int HashBytes = 32;
-    private const uint Magic = 0x53524D4C; // "LMRS"
-    private const ushort Version = 2;
     private const ushort Unfinished = 1;
     private const ushort Whole = 2;
-    private const int HeadBytes = 12;
-    private const int FixedBytes = HeadBytes + 16 + HashBytes + 32;
     private const int MaxBytes = 1024 * 1024;
+
+    // "LMRS"
+    private static readonly SmallFileFormat Format = new(
+        0x53524D4C,
+        version: 2,
+        "This directory cannot say what it was restored from: remove what is in it, and restore it again."
+    );
 
     /// <summary>A number for the state that all members must have been restored to; never zero.</summary>
     public ulong Origin
@@ -65,9 +67,11 @@ internal sealed record RestoredFile(
     /// <summary>As above, and also of a restore that did not finish.</summary>
     public static RestoredFile? Read(IFileSystem files, string directory, out bool isWhole)
     {
-        isWhole = false;
         string path = $"{directory}/{FileName}";
-        return SmallFile.Read(files, path, MaxBytes) is { } bytes ? Decode(path, bytes, out isWhole) : null;
+        byte[]? bytes = SmallFile.Read(files, path, MaxBytes);
+        RestoredFile? restored = bytes is null ? null : Format.Open(path, bytes, Decode);
+        isWhole = bytes is not null && SmallFileFormat.ExtraOf(bytes) == Whole;
+        return restored;
     }
 
     /// <summary>The file of a directory that is not formed, which must be whole and its own.</summary>
@@ -82,77 +86,44 @@ internal sealed record RestoredFile(
         }
         if (restored is null)
         {
-            return identity.Origin == 0 ? null : throw Damage(path, 0, "it is missing");
+            return identity.Origin == 0 ? null : throw Format.Damage(path, 0, "it is missing");
         }
         bool ours =
             restored.Origin == identity.Origin
             && restored.Member == identity.Id
             && restored.Incarnation == identity.Incarnation;
-        return ours ? restored : throw Damage(path, HeadBytes, "it was made in another directory");
+        return ours
+            ? restored
+            : throw Format.Damage(path, SmallFileFormat.HeadBytes, "it was made in another directory");
     }
 
     /// <summary>Durable on return. A crash leaves the old one or the new one.</summary>
     public void Write(IFileSystem files, string directory, bool whole)
     {
-        byte[] bytes = [.. new byte[FixedBytes], .. ConfigurationCodec.Encode(List)];
-        Span<byte> at = bytes;
-        BinaryPrimitives.WriteUInt16LittleEndian(at[6..], whole ? Whole : Unfinished);
-        at = at[HeadBytes..];
-        BinaryPrimitives.WriteUInt64LittleEndian(at, Member.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(at[8..], Incarnation);
-        Hash.Span.CopyTo(at[16..]);
-        at = at[(16 + HashBytes)..];
-        BinaryPrimitives.WriteInt64LittleEndian(at, Variant);
-        BinaryPrimitives.WriteInt64LittleEndian(at[8..], Start.Index);
-        BinaryPrimitives.WriteInt64LittleEndian(at[16..], Start.Term);
-        BinaryPrimitives.WriteInt64LittleEndian(at[24..], Start.ClusterTime);
-        SmallFile.Replace(files, directory, FileName, SmallFile.Seal(bytes, Magic, Version));
+        WireWriter writer = new();
+        writer.UInt64(Member.Value);
+        writer.UInt64(Incarnation);
+        Hash.Span.CopyTo(writer.Reserve(HashBytes));
+        writer.Int64(Variant);
+        writer.Int64(Start.Index);
+        writer.Int64(Start.Term);
+        writer.Int64(Start.ClusterTime);
+        writer.Bytes(ConfigurationCodec.Encode(List));
+        SmallFile.Replace(files, directory, FileName, Format.Seal(writer.Written, whole ? Whole : Unfinished));
     }
 
-    private static RestoredFile Decode(string path, ReadOnlySpan<byte> bytes, out bool isWhole)
-    {
-        if (bytes.Length < FixedBytes || BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic)
-        {
-            throw Damage(path, 0, "it does not say what was restored");
-        }
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Crc32C.OfHeader(bytes))
-        {
-            throw Damage(path, 8, "its checksum does not match");
-        }
-        SmallFile.RequireVersion(path, bytes, Version);
-        isWhole = BinaryPrimitives.ReadUInt16LittleEndian(bytes[6..]) == Whole;
-        ReadOnlySpan<byte> at = bytes[HeadBytes..];
-        try
-        {
-            return new RestoredFile(
-                new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(at)),
-                BinaryPrimitives.ReadUInt64LittleEndian(at[8..]),
-                at.Slice(16, HashBytes).ToArray(),
-                BinaryPrimitives.ReadInt64LittleEndian(at[48..]),
-                new LogStart(
-                    BinaryPrimitives.ReadInt64LittleEndian(at[56..]),
-                    BinaryPrimitives.ReadInt64LittleEndian(at[64..]),
-                    BinaryPrimitives.ReadInt64LittleEndian(at[72..])
-                ),
-                ConfigurationCodec.Decode(bytes[FixedBytes..])
-            );
-        }
-        catch (InvalidDataException e)
-        {
-            throw Damage(path, FixedBytes, e.Message);
-        }
-    }
+    private static RestoredFile Decode(ref WireReader reader) =>
+        new(
+            new MemberId(reader.UInt64()),
+            reader.UInt64(),
+            reader.Take(HashBytes).ToArray(),
+            reader.Int64(),
+            new LogStart(reader.Int64(), reader.Int64(), reader.Int64()),
+            ConfigurationCodec.Decode(reader.TakeRest())
+        );
 
     private static RaftException Incomplete(string directory) =>
         RaftException.CannotOpen(
             $"The restore into {directory} did not finish, so what is there is not the state of the backup. Nothing needs to be removed: restore it again."
-        );
-
-    private static CorruptionException Damage(string path, long offset, string what) =>
-        new(
-            path,
-            offset,
-            what,
-            "This directory cannot say what it was restored from: remove what is in it, and restore it again."
         );
 }

@@ -1,41 +1,10 @@
-using System.Buffers.Binary;
-using Loom.Platform;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.DataDirectory;
 
-/// <summary>
-/// The small files of a data directory: magic, version, and at byte 8 a CRC-32C of everything but itself.
-/// </summary>
+/// <summary>Reads and replaces the small files of a data directory. <see cref="SmallFileFormat"/> has their bytes.</summary>
 internal static class SmallFile
 {
-    /// <summary>Fills in the magic, the version and the checksum, once all else is written.</summary>
-    public static byte[] Seal(byte[] bytes, uint magic, ushort version)
-    {
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), version);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Crc32C.OfHeader(bytes));
-        return bytes;
-    }
-
-    public static bool IsIntact(ReadOnlySpan<byte> bytes, uint magic) =>
-        bytes.Length >= 12
-        && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == magic
-        && BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) == Crc32C.OfHeader(bytes);
-
-    /// <summary>Check the checksum first: a flipped bit in the version is damage, not a newer format.</summary>
-    /// <exception cref="RaftException">CannotOpen: another format.</exception>
-    public static void RequireVersion(string path, ReadOnlySpan<byte> bytes, ushort known)
-    {
-        ushort version = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
-        if (version != known)
-        {
-            throw RaftException.CannotOpen(
-                $"{path} has format {version} and this version of Loom reads only {known}, so nothing was changed: start the version that wrote it."
-            );
-        }
-    }
-
     /// <summary>The first bytes of a file; null: there is no such file.</summary>
     public static byte[]? Read(IFileSystem files, string path, int maxBytes)
     {

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
 
@@ -16,12 +15,15 @@ namespace Loom.Raft.DataDirectory;
 internal static class StartCounter
 {
     public const string FileName = "starts";
-    private const uint Magic = 0x54534D4C; // "LMST"
-    private const ushort Version = 2;
-    private const int HeadBytes = 12;
-    private const int ProcessesAt = 36;
     private const int MaxProcesses = StartCount.MaxEarlier + 1;
-    private const int Bytes = ProcessesAt + MaxProcesses * 8;
+    private const int BodyBytes = (3 + MaxProcesses) * 8;
+
+    // "LMST"
+    private static readonly SmallFileFormat Format = new(
+        0x54534D4C,
+        version: 2,
+        "This directory cannot prove how old it is, so it must not vote: move it away and let the member join again with an empty one."
+    );
 
     /// <summary>
     /// Counts this start of <paramref name="process"/>, a random number and not zero; durable on return. A missing file
@@ -33,17 +35,16 @@ internal static class StartCounter
     {
         (StartCount before, ulong last) = Read(files, directory, identity);
         StartCount now = before.Next(last);
-        byte[] bytes = new byte[Bytes];
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(12), identity.Id.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(20), identity.Incarnation);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(28), now.Starts);
-        Span<byte> at = bytes.AsSpan(ProcessesAt);
+        WireWriter writer = new();
+        writer.UInt64(identity.Id.Value);
+        writer.UInt64(identity.Incarnation);
+        writer.UInt64(now.Starts);
         foreach (ulong one in now.Earlier.Prepend(process))
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(at, one);
-            at = at[8..];
+            writer.UInt64(one);
         }
-        SmallFile.Exchange(files, directory, FileName, SmallFile.Seal(bytes, Magic, Version));
+        writer.Reserve(BodyBytes - writer.Length).Clear();
+        SmallFile.Exchange(files, directory, FileName, Format.Seal(writer.Written));
         return now;
     }
 
@@ -56,41 +57,26 @@ internal static class StartCounter
         {
             return (StartCount.None, 0);
         }
-        ReadOnlySpan<byte> read = SmallFile.Read(files, path, Bytes + 1);
-        if (!SmallFile.IsIntact(read, Magic))
-        {
-            throw Damage(path, 0, "its checksum does not match");
-        }
-        SmallFile.RequireVersion(path, read, Version);
-        if (read.Length != Bytes)
-        {
-            throw Damage(path, HeadBytes, "it is not as long as it should be");
-        }
-        if (
-            BinaryPrimitives.ReadUInt64LittleEndian(read[12..]) != identity.Id.Value
-            || BinaryPrimitives.ReadUInt64LittleEndian(read[20..]) != identity.Incarnation
-        )
-        {
-            throw Damage(path, 12, "it was written in another directory");
-        }
-        ulong starts = BinaryPrimitives.ReadUInt64LittleEndian(read[28..]);
-        if (starts == 0)
-        {
-            throw Damage(path, 28, "it was written by a start and counts none");
-        }
-        ulong[] processes = new ulong[(int)Math.Min(starts, MaxProcesses)];
-        for (int i = 0; i < processes.Length; i++)
-        {
-            processes[i] = BinaryPrimitives.ReadUInt64LittleEndian(read[(ProcessesAt + i * 8)..]);
-        }
-        return (new StartCount(starts, processes[1..]), processes[0]);
+        byte[]? bytes = SmallFile.Read(files, path, SmallFileFormat.HeadBytes + BodyBytes + 1);
+        return Format.Open(path, bytes, (ref reader) => Decode(ref reader, identity));
     }
 
-    private static CorruptionException Damage(string path, long offset, string what) =>
-        new(
-            path,
-            offset,
-            what,
-            "This directory cannot prove how old it is, so it must not vote: move it away and let the member join again with an empty one."
-        );
+    private static (StartCount, ulong) Decode(ref WireReader reader, MemberIdentity identity)
+    {
+        if (reader.UInt64() != identity.Id.Value || reader.UInt64() != identity.Incarnation)
+        {
+            throw new WireException("it was written in another directory");
+        }
+        ulong starts = reader.UInt64();
+        if (starts == 0)
+        {
+            throw new WireException("it was written by a start and counts none");
+        }
+        ulong[] processes = new ulong[MaxProcesses];
+        for (int i = 0; i < processes.Length; i++)
+        {
+            processes[i] = reader.UInt64();
+        }
+        return (new StartCount(starts, processes[1..(int)Math.Min(starts, MaxProcesses)]), processes[0]);
+    }
 }
