@@ -25,7 +25,7 @@ internal sealed class RaftDirectory(string path, DirectoryLock? hold) : IDisposa
             );
         }
         DirectoryLock? hold = DirectoryLock.AcquireExisting(directory);
-        if (hold is not null || DirectoryInspector.IsDataDirectory(ReadOnlyFileSystem.Instance, directory))
+        if (hold is not null || DirectoryInspector.IsDataDirectory(PosixFileSystem.ReadOnly, directory))
         {
             return new RaftDirectory(directory, hold);
         }
@@ -37,7 +37,7 @@ internal sealed class RaftDirectory(string path, DirectoryLock? hold) : IDisposa
     /// <summary>
     /// Reads the identity and the whole log and checks every checksum. What is wrong is in the report.
     /// </summary>
-    public RaftDirectoryReport Examine() => DirectoryInspector.Run(ReadOnlyFileSystem.Instance, Path);
+    public RaftDirectoryReport Examine() => DirectoryInspector.Run(PosixFileSystem.ReadOnly, Path);
 
     /// <summary>
     /// Opens the state that this directory holds, so that the log can be applied to it. What is damaged is left out:
@@ -48,7 +48,7 @@ internal sealed class RaftDirectory(string path, DirectoryLock? hold) : IDisposa
     /// <param name="others">Directories of other members, which may have copies of damaged entries.</param>
     /// <exception cref="RaftException">There is no state that can be used.</exception>
     public RaftReplay Replay(IReplicatedStateMachine machine, IEnumerable<string> others) =>
-        RaftReplay.Open(ReadOnlyFileSystem.Instance, Path, others, machine);
+        RaftReplay.Open(PosixFileSystem.ReadOnly, Path, others, machine);
 
     public void Dispose() => hold?.Dispose();
 }

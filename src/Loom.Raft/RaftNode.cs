@@ -351,8 +351,7 @@ public sealed class RaftNode : IRaftNode
         }
         Call<ProposalResult> call = host.Calls.Proposals.Rent();
         long now = host.Now;
-        ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
-        ProposalRequest request = new(body, now + options.RequestTimeout.Ticks * 100, priority, call)
+        ProposalRequest request = new(body, now + options.RequestTimeout.Ticks * 100, isReserved, call)
         {
             Began = now,
             Client = client,

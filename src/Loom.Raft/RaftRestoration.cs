@@ -204,7 +204,7 @@ internal sealed class RaftRestoration(
 
     private static bool IsUnused(string path, ReadOnlySpan<byte> hash)
     {
-        ReadOnlyFileSystem files = ReadOnlyFileSystem.Instance;
+        PosixFileSystem files = PosixFileSystem.ReadOnly;
         try
         {
             if (Directory.Exists(path) && MemberIdentity.Read(files, path) is { IsFormed: false, Origin: 0 })

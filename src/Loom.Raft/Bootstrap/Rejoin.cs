@@ -85,13 +85,7 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
                     )
             ),
         ];
-        CommitQuorum quorum = new(configuration);
-        long[] responses = [.. Enumerable.Repeat(1L, quorum.Count)];
-        foreach (Member voter in lost)
-        {
-            responses[quorum.PositionOf(voter.Id)] = 0;
-        }
-        return quorum.Reached(responses) >= 1
+        return new CommitQuorum(configuration).IsReachedWithout(lost.Select(m => m.Id))
             ? null
             : $"No quorum is left without the data of {string.Join(", ", lost.Select(m => m.Name).Order(StringComparer.Ordinal))}. "
                 + $"Bring those directories back, or stop all members and run loom recover on the directory of {newest.Name}. "
@@ -116,25 +110,15 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
             return $"{identity.Name} is heard nowhere any more";
         }
         CommitQuorum quorum = new(configuration);
-        long[] responses = new long[quorum.Count];
-        foreach (PeerHello hello in heard.Values.Where(h => h.ClusterId == newest.ClusterId))
+        IEnumerable<MemberId> responding = heard
+            .Values.Where(h => h.ClusterId == newest.ClusterId && h.Name != identity.Name)
+            .Select(h => h.From);
+        MemberId[] unheard = [.. quorum.Ids.ToArray().Except(responding)];
+        if (!quorum.IsReachedWithout(unheard))
         {
-            int position = quorum.PositionOf(hello.From);
-            if (position >= 0 && hello.Name != identity.Name)
-            {
-                responses[position] = 1;
-            }
-        }
-        if (quorum.Reached(responses) < 1)
-        {
-            string[] silent =
-            [
-                .. configuration
-                    .Members.Where(m =>
-                        m.Role == MemberRole.Voter && m.Name != identity.Name && responses[quorum.PositionOf(m.Id)] == 0
-                    )
-                    .Select(m => m.Name),
-            ];
+            IEnumerable<string> silent = configuration
+                .Members.Where(m => m.Role == MemberRole.Voter && m.Name != identity.Name && unheard.Contains(m.Id))
+                .Select(m => m.Name);
             return $"a quorum of the other voters is heard; silent: {string.Join(", ", silent)}";
         }
         return heard.Values.Any(h => h.ClusterId == newest.ClusterId && Leads(configuration, h.Leader))

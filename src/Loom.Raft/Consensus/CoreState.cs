@@ -45,17 +45,10 @@ internal sealed class CoreState(
 
     public bool MayVote { get; set; } = options.MayVote;
 
-    /// <summary><see cref="RaftCore.LacksState"/>.</summary>
-    public bool LacksState { get; set; }
+    public CoreInputs Inputs { get; } = new();
 
     /// <summary><see cref="RaftCore.FlushTime"/>.</summary>
     public long FlushTime { get; set; }
-
-    /// <summary><see cref="RaftCore.Hears"/>.</summary>
-    public ulong Hears { get; set; }
-
-    /// <summary><see cref="RaftCore.DoubtedClocks"/>.</summary>
-    public IReadOnlyList<MemberId> DoubtedClocks { get; set; } = [];
 
     /// <summary>
     /// When this replica last heard a leader; on a leader: since when a CommitQuorum has been heard. NoQuorum begins 3E

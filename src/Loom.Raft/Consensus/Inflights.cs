@@ -1,16 +1,14 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Appends sent to one peer and not acknowledged: a ring of (last index, bytes), bounded by count and bytes (P5).
+/// Appends sent to one peer and not acknowledged: a queue of (last index, bytes), bounded by count and bytes (P5).
 /// </summary>
 internal sealed class Inflights(int maxMessages, long maxBytes)
 {
-    private readonly (long Index, long Bytes)[] ring = new (long, long)[maxMessages];
-    private int start;
-    private int count;
+    private readonly Queue<(long Index, long Bytes)> sent = new(maxMessages);
     private long bytes;
 
-    public bool IsFull => count == ring.Length || bytes >= maxBytes;
+    public bool IsFull => sent.Count == maxMessages || bytes >= maxBytes;
 
     public void Add(long lastIndex, long size)
     {
@@ -19,25 +17,22 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
             throw new InvalidOperationException("an append was sent beyond the window");
         }
 
-        ring[(start + count) % ring.Length] = (lastIndex, size);
-        count++;
+        sent.Enqueue((lastIndex, size));
         bytes += size;
     }
 
     /// <summary>Everything up to this index was acknowledged.</summary>
     public void FreeTo(long index)
     {
-        while (count > 0 && ring[start].Index <= index)
+        while (sent.Count > 0 && sent.Peek().Index <= index)
         {
-            bytes -= ring[start].Bytes;
-            start = (start + 1) % ring.Length;
-            count--;
+            bytes -= sent.Dequeue().Bytes;
         }
     }
 
     public void Clear()
     {
-        count = 0;
+        sent.Clear();
         bytes = 0;
     }
 }

@@ -41,22 +41,8 @@ internal sealed class LogView(IRaftLog log)
     /// </summary>
     public long LastWithTermAtMost(long index, long term)
     {
-        long low = log.BaseIndex;
-        long high = Math.Min(index, log.LastIndex);
-        while (low < high)
-        {
-            long middle = low + ((high - low + 1) / 2);
-            if (log.TermAt(middle) <= term)
-            {
-                low = middle;
-            }
-            else
-            {
-                high = middle - 1;
-            }
-        }
-
-        return low;
+        long end = Math.Min(index, log.LastIndex) + 1;
+        return Bisection.First(log.BaseIndex + 1, end, (log, term), static (at, s) => s.log.TermAt(at) > s.term) - 1;
     }
 
     /// <summary>

@@ -78,7 +78,7 @@ internal sealed record Message
     public long Commit { get; init; }
 
     /// <summary>
-    /// Responses: refused. HeartbeatResponse: the sender's data cannot be served (<see cref="RaftCore.LacksState"/>).
+    /// Responses: refused. HeartbeatResponse: the sender's data cannot be served (<see cref="CoreInputs.LacksState"/>).
     /// </summary>
     public bool Reject { get; init; }
 
@@ -100,7 +100,7 @@ internal sealed record Message
     /// PreVote of a leader that has stepped down: how long it has heard no quorum, ns. Only the event of the failover uses it.
     /// Append: the members that count its entries (<see cref="Counters"/>).
     /// Heartbeat: the members that the leader cannot count on (<see cref="MissingMembers"/>).
-    /// HeartbeatResponse: the members that the sender hears (<see cref="RaftCore.Hears"/>).
+    /// HeartbeatResponse: the members that the sender hears (<see cref="CoreInputs.Hears"/>).
     /// ReadLease, its response, Receipt: the time of the holder's clock at its request.
     /// </summary>
     public ulong Context { get; init; }

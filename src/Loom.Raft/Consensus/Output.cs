@@ -60,9 +60,6 @@ internal sealed class Output
     /// </summary>
     public long SnapshotNeeded { get; set; }
 
-    /// <summary>Commit index known here. Entries up to min(Commit, log.DurableIndex) may be applied (L9).</summary>
-    public long Commit { get; set; }
-
     /// <summary>Absolute time (ns, monotonic) at which the core wants a Wake at the latest.</summary>
     public long NextDeadline { get; set; }
 

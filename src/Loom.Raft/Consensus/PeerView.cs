@@ -33,7 +33,7 @@ internal readonly record struct PeerView(
     /// <inheritdoc cref="Progress.StalledFor"/>
     public long StalledFor { get; init; }
 
-    /// <summary>The members that it hears (<see cref="RaftCore.Hears"/>).</summary>
+    /// <summary>The members that it hears (<see cref="CoreInputs.Hears"/>).</summary>
     public ulong Hears { get; init; }
 
     public static PeerView Of(Progress member) =>

@@ -84,11 +84,11 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     /// <summary>For so long it has lacked entries and flushed none of them, ns.</summary>
     public long StalledFor { get; private set; }
 
-    /// <summary>Its data cannot be served, by its own word (<see cref="RaftCore.LacksState"/>).</summary>
+    /// <summary>Its data cannot be served, by its own word (<see cref="CoreInputs.LacksState"/>).</summary>
     public bool LacksState { get; set; }
 
     /// <summary>
-    /// The members that it hears, by its own word (<see cref="RaftCore.Hears"/>). They are bits by position, so this is 0
+    /// The members that it hears, by its own word (<see cref="CoreInputs.Hears"/>). They are bits by position, so this is 0
     /// until it has spoken with the leader's configuration.
     /// </summary>
     public ulong Hears { get; set; }

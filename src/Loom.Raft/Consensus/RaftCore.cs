@@ -85,12 +85,7 @@ internal sealed class RaftCore
     public MemberId ExpectedLeader =>
         state.Leader.IsNone && state.Role == RaftRole.Follower && timer.IsSticky ? state.Vote : state.Leader;
 
-    /// <summary>The silence after which the failure detector would suspect the leader now, ns. The member tells its leader.</summary>
-    public long MeasuredTimeout
-    {
-        get => state.Suspicions.MeasuredTimeout;
-        set => state.Suspicions.MeasuredTimeout = value;
-    }
+    public CoreInputs Inputs => state.Inputs;
 
     /// <summary>How long a write to this log has lately waited for its flush, ns. Votes wait as long (E3).</summary>
     public long FlushTime
@@ -135,36 +130,6 @@ internal sealed class RaftCore
                 roles.AwaitFirstLeader();
             }
         }
-    }
-
-    /// <summary>
-    /// The data of this replica cannot be served: wrong (S5), lost, or being copied from another member. It votes all the
-    /// same, and tells the leader, which then gives it no other member's vote (E7).
-    /// </summary>
-    public bool LacksState
-    {
-        get => state.LacksState;
-        set => state.LacksState = value;
-    }
-
-    /// <summary>
-    /// The members that this one has a connection with, and itself: bits by position in the configuration. It tells the
-    /// leader, which may be cut off from a member that others hear (E8).
-    /// </summary>
-    public ulong Hears
-    {
-        get => state.Hears;
-        set => state.Hears = value;
-    }
-
-    /// <summary>
-    /// The members whose clocks are not known to run like this one. As a leader, this member grants them no read lease,
-    /// and does not count their promises (G8).
-    /// </summary>
-    public IReadOnlyList<MemberId> DoubtedClocks
-    {
-        get => state.DoubtedClocks;
-        set => state.DoubtedClocks = value;
     }
 
     /// <inheritdoc cref="Consensus.ClusterTime.Ratio"/>
@@ -271,7 +236,6 @@ internal sealed class RaftCore
             roles.NoteFirstCommit();
         }
 
-        state.Output.Commit = state.Commit;
         state.Output.SnapshotNeeded = follower.NeededSnapshot;
         dueAt = state.Role == RaftRole.Leader ? leader.NextDeadline : follower.NextDeadline;
         state.Output.NextDeadline = dueAt;

@@ -12,11 +12,8 @@ internal sealed class Suspicions(CoreState state)
     private MemberId suspect;
     private long silentSince;
 
-    /// <inheritdoc cref="RaftCore.MeasuredTimeout"/>
-    public long MeasuredTimeout { get; set; } = long.MaxValue;
-
     /// <summary>The silence of its leader after which this member would act now.</summary>
-    public long Timeout => Math.Min(Math.Max(MeasuredTimeout, LeastSilence), state.ElectionTimeout);
+    public long Timeout => Math.Min(Math.Max(state.Inputs.MeasuredTimeout, LeastSilence), state.ElectionTimeout);
 
     /// <summary>The member acts on no shorter silence.</summary>
     public long LeastSilence =>

@@ -20,45 +20,26 @@ internal sealed class ApplierThread
 
     private readonly Applier applier;
     private readonly CheckpointTaker checkpoints;
-    private readonly LoopTurn loop;
-    private readonly RaftMetrics metrics;
-    private readonly Func<long> now;
+    private readonly HostContext context;
     private readonly Action<IStateInstallation> settled;
-    private readonly ILogger log;
     private readonly Signal work = new();
     private readonly Queue<object> waiting = new();
     private readonly Thread thread;
     private bool failed;
     private volatile bool stopping;
 
+    /// <param name="context">What the replica's threads share.</param>
     /// <param name="applier">What it drives.</param>
-    /// <param name="checkpoints">Takes the checkpoints.</param>
-    /// <param name="loop">Where results go.</param>
-    /// <param name="metrics">Told how long each batch took.</param>
-    /// <param name="now">The clock.</param>
+    /// <param name="checkpointIndex">Of the newest checkpoint of the opened state.</param>
     /// <param name="settled">Told of an installation that the machine has switched to, to dispose of it; must only
     /// signal.</param>
-    /// <param name="log">Told of what took long.</param>
-    /// <param name="newThread">Makes the thread.</param>
-    public ApplierThread(
-        Applier applier,
-        CheckpointTaker checkpoints,
-        LoopTurn loop,
-        RaftMetrics metrics,
-        Func<long> now,
-        Action<IStateInstallation> settled,
-        ILogger log,
-        Func<string, Action, Thread> newThread
-    )
+    public ApplierThread(HostContext context, Applier applier, long checkpointIndex, Action<IStateInstallation> settled)
     {
+        this.context = context;
         this.applier = applier;
-        this.checkpoints = checkpoints;
-        this.loop = loop;
-        this.metrics = metrics;
-        this.now = now;
         this.settled = settled;
-        this.log = log;
-        thread = newThread("loom apply", Run);
+        checkpoints = new CheckpointTaker(context, applier, checkpointIndex);
+        thread = context.NewThread("loom apply", Run);
     }
 
     /// <summary>Is told what was applied, before the loop is. Set before the start; null on an observer.</summary>
@@ -102,7 +83,7 @@ internal sealed class ApplierThread
     /// </summary>
     public bool CheckpointAtClose(TimeSpan limit)
     {
-        long until = now() + (limit.Ticks * 100);
+        long until = context.Now() + (limit.Ticks * 100);
         // A state that waits to replace this one is finished by the next open; there is nothing to keep of the one
         // before it.
         lock (waiting)
@@ -159,13 +140,13 @@ internal sealed class ApplierThread
                 }
                 if (!stopping)
                 {
-                    checkpoints.TakeIfDue(now());
+                    checkpoints.TakeIfDue(context.Now());
                 }
             }
             catch (Exception e)
             {
                 failed = true;
-                loop.Bring(new ApplyFailed(e));
+                context.Turn.Bring(new HostFailed(e));
                 RefuseCaptures();
                 return;
             }
@@ -183,7 +164,7 @@ internal sealed class ApplierThread
                 Install(state);
                 break;
             case CaptureRequested capture:
-                loop.Bring(new StateCaptured(applier.Capture(), capture.Done));
+                context.Turn.Bring(new StateCaptured(applier.Capture(), capture.Done));
                 break;
         }
     }
@@ -227,12 +208,12 @@ internal sealed class ApplierThread
         {
             bytes += entry.Body.Length;
         }
-        long began = now();
+        long began = context.Now();
         AppliedBatch applied = applier.ApplyBatch(part) with { EndsWork = endsWork };
-        long took = now() - began;
+        long took = context.Now() - began;
         Feed?.Applied(part.Entries, applied.ApplyHash);
-        loop.Bring(new BatchApplied(applied));
-        metrics.Applied(took);
+        context.Turn.Bring(new BatchApplied(applied));
+        context.Metrics.Applied(took);
         if (took > LongApply)
         {
             ReportLong(part, took);
@@ -247,7 +228,7 @@ internal sealed class ApplierThread
         {
             return;
         }
-        log.LogWarning(
+        context.Log.LogWarning(
             RaftEvents.SlowApply,
             "Applying took {Seconds:0.0} s, and all writes waited on this member. The most of it was probably entry {Index}: {Kind} of {Bytes} bytes, for which {Keys} keys were looked at or changed; {Others} other entries were applied with it",
             took / 1e9,
@@ -271,7 +252,7 @@ internal sealed class ApplierThread
         {
             if (told?.LacksData != applier.LacksData)
             {
-                loop.Bring(told = new ApplyPaused(obstacle, applier.LacksData));
+                context.Turn.Bring(told = new ApplyPaused(obstacle, applier.LacksData));
             }
             _ = work.Wait(SpaceRetry);
             if (stopping)
@@ -279,9 +260,9 @@ internal sealed class ApplierThread
                 return false;
             }
             // Log and records shrink behind checkpoints, which is what gives space back.
-            checkpoints.TakeIfDue(now());
+            checkpoints.TakeIfDue(context.Now());
         } while (!(isReplaced = TryDropForSnapshot()) && !applier.TryReserve(next, out obstacle));
-        loop.Bring(new ApplyPaused(null));
+        context.Turn.Bring(new ApplyPaused(null));
         return !isReplaced;
     }
 
@@ -307,13 +288,13 @@ internal sealed class ApplierThread
     private void Install(InstallWork state)
     {
         // The records that a checkpoint is being taken of go with the old state.
-        for (RunningTime waited = new(now()); !checkpoints.IsSettled(now() + 100_000_000); )
+        for (RunningTime waited = new(context.Now()); !checkpoints.IsSettled(context.Now() + 100_000_000); )
         {
             if (stopping)
             {
                 return;
             }
-            if (waited.LookAt(now()) > CheckpointTaker.Timeout)
+            if (waited.LookAt(context.Now()) > CheckpointTaker.Timeout)
             {
                 throw new IOException(
                     $"the checkpoint before the switch to the state of entry {state.Manifest.At.Index} is not on the disk after {CheckpointTaker.Timeout / 1_000_000_000} s"
@@ -323,7 +304,7 @@ internal sealed class ApplierThread
         SnapshotInstalled installed = applier.Switch(state);
         checkpoints.Replace(installed.Opened.CheckpointIndex);
         Feed?.Tail.Restart(installed.Opened.Index);
-        loop.Bring(installed);
+        context.Turn.Bring(installed);
         settled(state.Installation);
     }
 }

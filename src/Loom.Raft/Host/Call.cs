@@ -19,13 +19,11 @@ internal sealed class Call<T> : IValueTaskSource<T>
         this.registry = registry;
         source.RunContinuationsAsynchronously = true;
         unread = source.Version;
+        Place = new(this);
     }
 
-    internal Call<T>? Previous { get; set; }
-
-    internal Call<T>? Next { get; set; }
-
-    internal bool Waiting { get; set; }
+    /// <summary>It is in the list of its registry while the caller waits.</summary>
+    internal LinkedListNode<Call<T>> Place { get; }
 
     public ValueTask<T> Task => new(this, source.Version);
 
@@ -99,9 +97,8 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
 
     private readonly object gate = new();
     private readonly Stack<Call<T>> pool = new();
-    private Call<T>? first;
+    private readonly LinkedList<Call<T>> calls = new();
     private Exception? closedBecause;
-    private int count;
 
     public int Count
     {
@@ -109,7 +106,7 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
         {
             lock (gate)
             {
-                return count;
+                return calls.Count;
             }
         }
     }
@@ -129,7 +126,7 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
             {
                 throw closedBecause;
             }
-            if (count >= most)
+            if (calls.Count >= most)
             {
                 return null;
             }
@@ -137,15 +134,7 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
             {
                 call = new Call<T>(this);
             }
-            call.Waiting = true;
-            call.Previous = null;
-            call.Next = first;
-            if (first is not null)
-            {
-                first.Previous = call;
-            }
-            first = call;
-            count++;
+            calls.AddFirst(call.Place);
             return call;
         }
     }
@@ -154,24 +143,11 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
     {
         lock (gate)
         {
-            if (!call.Waiting)
+            if (call.Place.List is null)
             {
                 return false;
             }
-            call.Waiting = false;
-            if (call.Previous is null)
-            {
-                first = call.Next;
-            }
-            else
-            {
-                call.Previous.Next = call.Next;
-            }
-            if (call.Next is not null)
-            {
-                call.Next.Previous = call.Previous;
-            }
-            count--;
+            calls.Remove(call.Place);
             return true;
         }
     }
@@ -196,7 +172,7 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
             lock (gate)
             {
                 closedBecause = coming;
-                call = first;
+                call = calls.First?.Value;
             }
             if (call is null)
             {

@@ -6,18 +6,13 @@ namespace Loom.Raft.Host;
 /// Takes checkpoints of the applied state, one at a time: when one is due, and at a clean close. A checkpoint that
 /// fails, or that the disk does not finish, ends the replica (N3). The machine writes it on a thread of its own.
 /// </summary>
-internal sealed class CheckpointTaker(
-    Applier applier,
-    CheckpointPace pace,
-    long newestIndex,
-    Inbox inbox,
-    Func<long> now
-)
+internal sealed class CheckpointTaker(HostContext context, Applier applier, long newestIndex)
 {
     /// <summary>A checkpoint that takes longer than this has a disk that will not finish it.</summary>
     public const long Timeout = 60_000_000_000;
 
     private readonly object gate = new();
+    private readonly CheckpointPace pace = new(context.Now(), context.Options.SnapshotCount);
     private long newest = newestIndex;
     private long underWay;
     private long appliedAt;
@@ -28,7 +23,7 @@ internal sealed class CheckpointTaker(
     public void Applied(int entries, long bytes)
     {
         pace.Applied(entries, bytes);
-        appliedAt = now();
+        appliedAt = context.Now();
     }
 
     /// <summary>Applier thread, between two works.</summary>
@@ -67,7 +62,7 @@ internal sealed class CheckpointTaker(
         {
             return false;
         }
-        return failed || !pace.IsBehind || !Begin(now()) || IsSettled(until);
+        return failed || !pace.IsBehind || !Begin(context.Now()) || IsSettled(until);
     }
 
     /// <summary>The machine switched to another state, of which this is the newest checkpoint.</summary>
@@ -77,7 +72,7 @@ internal sealed class CheckpointTaker(
         {
             newest = index;
         }
-        pace.Begun(now());
+        pace.Begun(context.Now());
     }
 
     /// <summary>Waits for the checkpoint that is under way. False: it is not finished at that time.</summary>
@@ -87,7 +82,7 @@ internal sealed class CheckpointTaker(
         {
             while (underWay != 0)
             {
-                long left = until - now();
+                long left = until - context.Now();
                 if (left <= 0)
                 {
                     return false;
@@ -139,13 +134,13 @@ internal sealed class CheckpointTaker(
         }
         if (error is null)
         {
-            inbox.Post(new CheckpointTaken(index, previous));
+            context.Inbox.Post(new CheckpointTaken(index, previous));
         }
         // Without space the checkpoint before stays in force, and the log that is needed from there; the next one is
         // due as if this one had been taken.
         else if (!IsWithoutSpace(error))
         {
-            inbox.Post(new HostFailed(error));
+            context.Inbox.Post(new HostFailed(error));
         }
     }
 

@@ -32,7 +32,7 @@ internal sealed class ClockWatch(HostContext context, RaftCore core, MemberPeers
         [
             .. members.Members.Where(one => one.Id != core.Self).Select(one => (one, peers.Transport.ClockOf(one.Id))),
         ];
-        core.DoubtedClocks = [.. others.Where(one => !one.Clock.IsTrusted).Select(one => one.Member.Id)];
+        core.Inputs.DoubtedClocks = [.. others.Where(one => !one.Clock.IsTrusted).Select(one => one.Member.Id)];
         core.ClockRatio = OwnRatio(others.Select(one => one.Clock));
         logged = others.ToDictionary(one => one.Member.Id, one => Log(one.Member, one.Clock));
 

@@ -33,7 +33,7 @@ internal sealed class LeaderPlacementTask(HostContext context, RunningReplica ru
             core.Configuration,
             context.Options.PreferredDatacenters
         );
-        BetterLeader? better = placement.Tick(core.Configuration, core.Hears, running.Replica.WriteOrigins);
+        BetterLeader? better = placement.Tick(core.Configuration, core.Inputs.Hears, running.Replica.WriteOrigins);
         if (better is not null)
         {
             context.Log.LogInformation(RaftEvents.LeadershipMoves, "Leadership moves: {Reason}", better.Reason);

@@ -1,5 +1,4 @@
 using Loom.Platform;
-using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
@@ -17,8 +16,7 @@ internal sealed class LogWriterThread
     private const long SpaceRetry = 100_000_000;
 
     private readonly DurableLog log;
-    private readonly LoopTurn loop;
-    private readonly RaftMetrics metrics;
+    private readonly HostContext context;
     private readonly Signal work = new();
     private readonly Signal ahead = new();
     private readonly Thread writer;
@@ -26,13 +24,12 @@ internal sealed class LogWriterThread
     private LogBatch? next;
     private volatile bool stopping;
 
-    public LogWriterThread(DurableLog log, LoopTurn loop, RaftMetrics metrics, Func<string, Action, Thread> newThread)
+    public LogWriterThread(HostContext context, DurableLog log)
     {
         this.log = log;
-        this.loop = loop;
-        this.metrics = metrics;
-        writer = newThread("loom log", Write);
-        preparer = newThread("loom log ahead", Prepare);
+        this.context = context;
+        writer = context.NewThread("loom log", Write);
+        preparer = context.NewThread("loom log ahead", Prepare);
     }
 
     public void Start()
@@ -88,7 +85,7 @@ internal sealed class LogWriterThread
                 // again.
                 error = e;
             }
-            loop.Bring(new LogBatchCompleted(batch.Sequence, error));
+            context.Turn.Bring(new LogBatchCompleted(batch.Sequence, error));
             if (log.NeedsAhead)
             {
                 ahead.Set();
@@ -98,14 +95,14 @@ internal sealed class LogWriterThread
 
     private void Flush(LogBatch batch)
     {
-        if (!metrics.MeasuresFlush)
+        if (!context.Metrics.MeasuresFlush)
         {
             batch.Flush();
             return;
         }
         long began = MonotonicClock.Nanoseconds;
         batch.Flush();
-        metrics.Flushed(MonotonicClock.Nanoseconds - began);
+        context.Metrics.Flushed(MonotonicClock.Nanoseconds - began);
     }
 
     /// <summary>
@@ -122,7 +119,7 @@ internal sealed class LogWriterThread
                 batch.Write();
                 if (paused)
                 {
-                    loop.Bring(new LogPaused(null));
+                    context.Turn.Bring(new LogPaused(null));
                 }
                 return;
             }
@@ -130,7 +127,7 @@ internal sealed class LogWriterThread
             {
                 if (!paused)
                 {
-                    loop.Bring(new LogPaused(e.Message));
+                    context.Turn.Bring(new LogPaused(e.Message));
                 }
                 paused = true;
                 _ = work.Wait(SpaceRetry);

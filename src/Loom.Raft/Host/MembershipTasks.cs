@@ -81,7 +81,7 @@ internal sealed class MembershipTasks(
             }
             core.MayVote = directory.Identity.MayVoteIn(configuration);
         }
-        core.Hears = running.Peers.Heard(configuration);
+        core.Inputs.Hears = running.Peers.Heard(configuration);
         formation.Report(core.NoQuorum(context.Now()) ? MemberId.None : core.Leader, running.Log.LastIndex);
         if (core.Role == RaftRole.Leader)
         {

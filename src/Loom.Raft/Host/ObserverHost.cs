@@ -35,28 +35,12 @@ internal sealed class ObserverHost : RaftHost
         Board = new StatusBoard(id, new Configuration(PlacementGoal.Majority, [], []));
         core = new ObserverCore(OptionsOf(settings, id), Now);
         apply = new Applier(machine, Context.Sessions);
-        CheckpointTaker checkpoints = new(
-            apply,
-            new CheckpointPace(Now, settings.Options.SnapshotCount),
-            0,
-            Context.Inbox,
-            Context.Now
-        );
         follower = new SourceFollower(Context, Board, machine, core.Fed, Open);
-        applier = new(
-            apply,
-            checkpoints,
-            Context.Turn,
-            Context.Metrics,
-            Context.Now,
-            done =>
-            {
-                done.Dispose();
-                follower.Switched();
-            },
-            Context.Log,
-            Context.NewThread
-        );
+        applier = new(Context, apply, checkpointIndex: 0, done =>
+        {
+            done.Dispose();
+            follower.Switched();
+        });
         loop = Context.NewThread("loom loop", Run);
         RpcHandlers handlers = new();
         Rpc = new MemberRpc(
@@ -116,24 +100,14 @@ internal sealed class ObserverHost : RaftHost
 
     public override void Dispose()
     {
-        long closeBy = Now + Context.Settings.CloseLimit;
+        BeginClosing();
         follower.Stop();
         bool isFree = follower.Join(Remaining());
         Post(Closing.Instance);
         Context.Stop();
         isFree &= loop.Join(Remaining());
-        Context.Inbox.Close();
-        Calls.FailAll(
-            CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.Unknown),
-            CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
-        );
-        Board.Publish(
-            Board.Status with
-            {
-                Role = Board.HasFailed ? NodeRole.Failed : NodeRole.Stopped,
-            },
-            Board.Configuration
-        );
+        CloseInbox();
+        PublishEnd();
         Context.Metrics.Dispose();
         if (!(applier.Stop(Remaining()) && isFree))
         {
@@ -145,8 +119,6 @@ internal sealed class ObserverHost : RaftHost
             _ = Context.TryClose("collected state", () => core.Fed.Installing?.Dispose());
             _ = Context.TryClose("state machine", machine.Close);
         }
-
-        TimeSpan Remaining() => TimeSpan.FromTicks(Math.Max(100_000_000, closeBy - Now) / 100);
     }
 
     private static ReplicaOptions OptionsOf(HostSettings settings, MemberId id) =>

@@ -8,6 +8,8 @@ namespace Loom.Raft.Host;
 /// <summary>What <c>RaftNode</c> holds: a member or an observer. Both have a loop, which takes calls from an inbox.</summary>
 internal abstract class RaftHost(HostSettings settings) : IDisposable
 {
+    private long closeBy;
+
     public abstract StatusBoard Board { get; }
 
     public abstract MemberRpc Rpc { get; }
@@ -46,6 +48,8 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     public long Deadline => Now + (Context.Options.RequestTimeout.Ticks * 100);
 
     protected HostContext Context { get; } = new(settings);
+
+    protected bool IsClosing => closeBy != 0;
 
     /// <inheritdoc cref="SessionTable.OwnerOf"/>
     public SessionOwner? OwnerOf(long session) => Context.Sessions.OwnerOf(session);
@@ -125,4 +129,28 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
             },
             (this, abandoned)
         );
+
+    /// <summary>The time to close counts from now.</summary>
+    protected void BeginClosing() => closeBy = Now + Context.Settings.CloseLimit;
+
+    /// <summary>
+    /// What is left of the time to close; never nothing, so that a thread which only has to look up can still end.
+    /// </summary>
+    protected TimeSpan Remaining() => TimeSpan.FromTicks(Math.Max(100_000_000, closeBy - Now) / 100);
+
+    /// <summary>The loop takes nothing more, so the callers that still wait get their errors here.</summary>
+    protected void CloseInbox()
+    {
+        Context.Inbox.Close();
+        Calls.FailAll(
+            CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.Unknown),
+            CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
+        );
+    }
+
+    protected void PublishEnd()
+    {
+        NodeRole role = Board.HasFailed ? NodeRole.Failed : NodeRole.Stopped;
+        Board.Publish(Board.Status with { Role = role }, Board.Configuration);
+    }
 }

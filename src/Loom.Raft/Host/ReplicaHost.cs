@@ -27,14 +27,12 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         "this member needs the state of another one, and no member that responds has it. Start the members that are down. "
         + "If all run, stop them, and join what their directories have with loom recover";
 
-    private readonly long closeLimit;
     private readonly MemberStart start;
     private readonly Thread loop;
     private readonly PeerRpc peerRpc;
 
     /// <summary>Null until the cluster has formed and this member has opened its state.</summary>
     private volatile RunningReplica? running;
-    private long closeBy;
     private int loopExit = Running;
 
     /// <summary>
@@ -46,7 +44,6 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         : base(settings)
     {
         Feed = new ObserverFeed(this, Context);
-        closeLimit = settings.CloseLimit;
         loop = Context.NewThread("loom loop", Run);
         try
         {
@@ -175,7 +172,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     /// </summary>
     public override Task DrainAsync()
     {
-        closeBy = Now + closeLimit;
+        BeginClosing();
         Feed.Thread.Close();
         return IsFormed && !Board.HasFailed ? Draining.RunAsync(Context, Board, Calls) : Task.CompletedTask;
     }
@@ -183,9 +180,9 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     /// <summary>Ends the threads and closes the files. Blocks; safe after a partial start.</summary>
     public override void Dispose()
     {
-        if (closeBy == 0)
+        if (!IsClosing)
         {
-            closeBy = Now + closeLimit;
+            BeginClosing();
         }
         Feed.Thread.Close();
         if (IsFormed)
@@ -194,21 +191,11 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         }
         Context.Stop();
         bool loopEnded = loop.ThreadState.HasFlag(ThreadState.Unstarted) || loop.Join(Remaining());
-        Context.Inbox.Close();
-        Calls.FailAll(
-            CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.Unknown),
-            CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
-        );
+        CloseInbox();
         peerRpc.Dispose();
         // Whatever the loop does: no other member shall take this one for alive, and its port is free for the next one.
         start.Peers.Transport.Dispose();
-        Board.Publish(
-            Board.Status with
-            {
-                Role = Board.Status.Failure is null ? NodeRole.Stopped : NodeRole.Failed,
-            },
-            Board.Configuration
-        );
+        PublishEnd();
         if (loopEnded || Interlocked.Exchange(ref loopExit, Abandoned) == Left)
         {
             Release();
@@ -268,7 +255,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             return;
         }
         // Dispose has returned, so the other threads may have their time.
-        closeBy = Now + closeLimit;
+        BeginClosing();
         Release();
         Context.Log.LogInformation(RaftEvents.LoopEndedLate, "The loop has ended late; the files are closed");
     }
@@ -284,9 +271,4 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         }
         start.Dispose();
     }
-
-    /// <summary>
-    /// What is left of the time to close; never nothing, so that a thread which only has to look up can still end.
-    /// </summary>
-    private TimeSpan Remaining() => TimeSpan.FromTicks(Math.Max(100_000_000, closeBy - Now) / 100);
 }

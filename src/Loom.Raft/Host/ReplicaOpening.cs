@@ -5,7 +5,6 @@ using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
-using Loom.Raft.Snapshots;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
@@ -94,18 +93,7 @@ internal sealed class ReplicaOpening(
     private RunningReplica Build(RecoveredLog from, Applier apply, OpenedState opened)
     {
         ReplicationLoad load = new(context.Now);
-        SnapshotExchange snapshots = new(
-            identity,
-            peers.Datacenter,
-            peers.Transport,
-            machine,
-            context.Inbox,
-            board,
-            new SnapshotPace(context.Options.SnapshotBytesPerSecond, () => load.IsHigh),
-            context.Now,
-            context.Log,
-            context.NewThread
-        );
+        SnapshotExchange snapshots = new(context, identity, peers, machine, board, load);
         RaftCore core = NewCore(from, opened);
         return new RunningReplica
         {
@@ -113,23 +101,8 @@ internal sealed class ReplicaOpening(
             History = new EntryHistory(identity.Id, core, from.Log),
             Log = from.Log,
             Machine = machine,
-            Writer = new LogWriterThread(from.Log, context.Turn, context.Metrics, context.NewThread),
-            Applier = new ApplierThread(
-                apply,
-                new CheckpointTaker(
-                    apply,
-                    new CheckpointPace(context.Now(), context.Options.SnapshotCount),
-                    opened.CheckpointIndex,
-                    context.Inbox,
-                    context.Now
-                ),
-                context.Turn,
-                context.Metrics,
-                context.Now,
-                snapshots.Settled,
-                context.Log,
-                context.NewThread
-            ),
+            Writer = new LogWriterThread(context, from.Log),
+            Applier = new ApplierThread(context, apply, opened.CheckpointIndex, snapshots.Settled),
             Snapshots = snapshots,
             Load = load,
             Directory = directory,

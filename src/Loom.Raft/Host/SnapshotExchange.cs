@@ -2,7 +2,6 @@ using Loom.Raft.DataDirectory;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
-using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
 
@@ -13,42 +12,32 @@ namespace Loom.Raft.Host;
 /// </summary>
 internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
 {
+    private readonly HostContext context;
     private readonly string datacenter;
     private readonly PeerTransport transport;
     private readonly IReplicatedStateMachine machine;
-    private readonly Inbox inbox;
     private readonly StatusBoard board;
-    private readonly Func<long> now;
     private readonly SnapshotSender source;
     private readonly SnapshotReceiver fetcher;
     private readonly Thread thread;
     private volatile bool needed;
 
     public SnapshotExchange(
+        HostContext context,
         MemberIdentity self,
-        string datacenter,
-        PeerTransport transport,
+        MemberPeers peers,
         IReplicatedStateMachine machine,
-        Inbox inbox,
         StatusBoard board,
-        SnapshotPace pace,
-        Func<long> now,
-        ILogger log,
-        Func<string, Action, Thread> newThread
+        ReplicationLoad load
     )
     {
-        (this.datacenter, this.transport, this.machine, this.inbox, this.board, this.now) = (
-            datacenter,
-            transport,
-            machine,
-            inbox,
-            board,
-            now
-        );
+        (this.context, this.machine, this.board) = (context, machine, board);
+        (datacenter, transport) = (peers.Datacenter, peers.Transport);
         ClusterId = self.ClusterId;
-        source = new SnapshotSender(this, pace, new SourceLimits(), now, log);
-        fetcher = new SnapshotReceiver(self.Id, this, new FetchLimits(), now, log);
-        thread = newThread("loom snapshot", fetcher.Run);
+        SnapshotPace pace = new(context.Options.SnapshotBytesPerSecond, () => load.IsHigh);
+        source = new SnapshotSender(this, pace, new SourceLimits(), context.Now, context.Log);
+        fetcher = new SnapshotReceiver(self.Id, this, new FetchLimits(), context.Now, context.Log);
+        thread = context.NewThread("loom snapshot", fetcher.Run);
     }
 
     /// <summary>What is on its way in, or null.</summary>
@@ -80,12 +69,12 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
     /// <summary>Ends all transfers. True: nothing of the machine is in use any more.</summary>
     public bool Stop(TimeSpan limit)
     {
-        long until = now() + limit.Ticks * 100;
+        long until = context.Now() + limit.Ticks * 100;
         fetcher.Stop();
         bool givenBack = source.Close(until);
         bool ended =
             thread.ThreadState.HasFlag(ThreadState.Unstarted)
-            || thread.Join((int)Math.Max(1, (until - now()) / 1_000_000));
+            || thread.Join((int)Math.Max(1, (until - context.Now()) / 1_000_000));
         return givenBack && ended;
     }
 
@@ -94,13 +83,12 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
         RaftNodeStatus status = board.Status;
         if (status.Failure is { } failure)
         {
-            return new SnapshotRefusal(RefusalReason.Failed, 0, $"it has failed: {failure}");
+            return new SnapshotRefusal(RefusalReason.Failed, $"it has failed: {failure}");
         }
         if (status.QuarantinedAt > 0)
         {
             return new SnapshotRefusal(
                 RefusalReason.Failed,
-                0,
                 $"its data is wrong since entry {status.QuarantinedAt} at the latest"
             );
         }
@@ -108,7 +96,6 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
         {
             return new SnapshotRefusal(
                 RefusalReason.Failed,
-                0,
                 $"the members' data differs at entry {status.StatesDifferAt}, and no majority agrees"
             );
         }
@@ -116,23 +103,23 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
         {
             return new SnapshotRefusal(
                 RefusalReason.Fetching,
-                fetcher.Progress?.Bytes ?? 0,
-                "it needs a snapshot itself"
+                "it needs a snapshot itself",
+                fetcher.Progress?.Bytes ?? 0
             );
         }
         if (status.AppliedIndex >= minIndex)
         {
             return null;
         }
-        inbox.Post(new LaterStateNeeded(minIndex));
+        context.Inbox.Post(new LaterStateNeeded(minIndex));
         return new SnapshotRefusal(
             RefusalReason.TooOld,
-            0,
             $"it has applied entry {status.AppliedIndex}, entry {minIndex} or later is needed"
         );
     }
 
-    void ISnapshotOrigin.Capture(Action<CapturedSnapshot?> captured) => inbox.Post(new CaptureRequested(captured));
+    void ISnapshotOrigin.Capture(Action<CapturedSnapshot?> captured) =>
+        context.Inbox.Post(new CaptureRequested(captured));
 
     IReadOnlyList<SourceCandidate> ISnapshotNeed.Candidates()
     {
@@ -156,5 +143,5 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
         machine.BeginInstall(manifest.At, manifest.Header);
 
     void ISnapshotNeed.Collected(SnapshotManifest manifest, IStateInstallation installation) =>
-        inbox.Post(new SnapshotCollected(manifest, installation));
+        context.Inbox.Post(new SnapshotCollected(manifest, installation));
 }

@@ -77,13 +77,8 @@ internal sealed record WantedEntries(IReadOnlyList<EntryRun> Runs, IReadOnlyList
 
     public bool Names(in Entry entry)
     {
-        (int low, int high) = (0, Runs.Count);
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            (low, high) = Runs[middle].First > entry.Index ? (middle + 1, high) : (low, middle);
-        }
-        return low < Runs.Count && entry.Index <= Runs[low].Last && entry.Term == Runs[low].Term;
+        int at = Bisection.First(0, Runs.Count, (Runs, entry.Index), static (at, s) => s.Runs[at].First <= s.Index);
+        return at < Runs.Count && entry.Index <= Runs[at].Last && entry.Term == Runs[at].Term;
     }
 }
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using Loom.Raft.Consensus;
 using Loom.Raft.Platform;
 #if LOOM_MUTATIONS
 using Loom.Raft.Diagnostics;
@@ -26,8 +27,10 @@ internal sealed class LogWriter : IDisposable
     private readonly RescueFile rescue;
     private readonly SyncedEnd synced;
     private readonly StreamState state;
-    private readonly LogBuffer buffer = new();
-    private ulong saltSeed;
+    private readonly WireWriter buffer = new(64 * 1024, KeepBufferBytes);
+
+    /// <summary>A salt never comes twice in one life, and two lives do not share them.</summary>
+    private readonly SeededRandom salts;
 
     private IFile? segment;
     private IFile? finished;
@@ -74,7 +77,7 @@ internal sealed class LogWriter : IDisposable
         this.synced = synced;
         this.state = state;
         this.checksum = checksum;
-        this.saltSeed = saltSeed;
+        salts = new SeededRandom(saltSeed);
         sequence = end.Sequence;
         offset = end.Offset;
         vouched = end;
@@ -117,7 +120,7 @@ internal sealed class LogWriter : IDisposable
             }
 
             segment!.Write(writeAt, buffer.Written);
-            buffer.Shrink(KeepBufferBytes);
+            buffer.Clear();
         }
         catch (NoSpaceException) when (!begun)
         {
@@ -312,7 +315,7 @@ internal sealed class LogWriter : IDisposable
     private void StartSegment(NewSegment next)
     {
         long previousEnd = sequence == 0 ? 0 : offset;
-        SegmentHeader header = new(identity, sequence + 1, NextSalt(), previousEnd, checksum);
+        SegmentHeader header = new(identity, sequence + 1, salts.Next(), previousEnd, checksum);
         finished = segment;
         sequence++;
         segment = next.File;
@@ -320,7 +323,7 @@ internal sealed class LogWriter : IDisposable
         filledTo = next.FilledTo;
         segmentIsNew = true;
         spareWanted = false;
-        segmentChecksum = checksum = header.Encode(buffer.Take(SegmentHeader.BlockBytes));
+        segmentChecksum = checksum = header.Encode(buffer.Reserve(SegmentHeader.BlockBytes));
         offset = SegmentHeader.BlockBytes;
         EncodeRestatement(next.RestatementBytes);
     }
@@ -330,12 +333,12 @@ internal sealed class LogWriter : IDisposable
         int start = buffer.Length;
         StoredConfiguration[] configurations = [.. state.Restated];
         EncodeHead(bytes, 1 + configurations.Length);
-        Span<byte> record = buffer.Take(RecordCodec.HeadBytes + RecordCodec.RestatementPayloadBytes);
+        Span<byte> record = buffer.Reserve(RecordCodec.HeadBytes + RecordCodec.RestatementPayloadBytes);
         state.EncodeRestatement(record[RecordCodec.HeadBytes..]);
         checksum = RecordCodec.Seal(record, RecordKind.Restatement, checksum);
         foreach ((long index, byte[] configuration, _) in configurations)
         {
-            record = buffer.Take(RecordCodec.HeadBytes + 8 + configuration.Length);
+            record = buffer.Reserve(RecordCodec.HeadBytes + 8 + configuration.Length);
             BinaryPrimitives.WriteInt64LittleEndian(record[RecordCodec.HeadBytes..], index);
             configuration.CopyTo(record[(RecordCodec.HeadBytes + 8)..]);
             checksum = RecordCodec.Seal(record, RecordKind.Configuration, checksum);
@@ -372,7 +375,7 @@ internal sealed class LogWriter : IDisposable
         }
         if (hint)
         {
-            Span<byte> record = buffer.Take(RecordCodec.CommitHintRecordBytes);
+            Span<byte> record = buffer.Reserve(RecordCodec.CommitHintRecordBytes);
             BinaryPrimitives.WriteInt64LittleEndian(record[RecordCodec.HeadBytes..], batch.CommitHint);
             checksum = RecordCodec.Seal(record, RecordKind.CommitHint, checksum);
             state.CommitHint = batch.CommitHint;
@@ -383,7 +386,7 @@ internal sealed class LogWriter : IDisposable
 
     private void EncodeHead(long bytes, int records)
     {
-        Span<byte> record = buffer.Take(RecordCodec.BatchRecordBytes);
+        Span<byte> record = buffer.Reserve(RecordCodec.BatchRecordBytes);
         new BatchHead(vouched, checked((int)bytes), records).Encode(
             record[RecordCodec.HeadBytes..],
             segmentChecksum,
@@ -394,7 +397,7 @@ internal sealed class LogWriter : IDisposable
 
     private void EncodeEntry(in Entry entry)
     {
-        Span<byte> record = buffer.Take(RecordCodec.EntryOverheadBytes + entry.Body.Length);
+        Span<byte> record = buffer.Reserve(RecordCodec.EntryOverheadBytes + entry.Body.Length);
         RecordCodec.WriteEntry(record[RecordCodec.HeadBytes..], in entry);
         checksum = RecordCodec.Seal(record, RecordKind.Entry, checksum);
         state.Append(in entry, entry.Body.Span);
@@ -402,7 +405,7 @@ internal sealed class LogWriter : IDisposable
 
     private void EncodeMark(LogMark mark)
     {
-        Span<byte> record = buffer.Take(RecordCodec.SizeOf(in mark));
+        Span<byte> record = buffer.Reserve(RecordCodec.SizeOf(in mark));
         RecordCodec.WriteMark(record[RecordCodec.HeadBytes..], in mark);
         checksum = RecordCodec.Seal(record, mark.Kind, checksum);
         state.Accept(in mark);
@@ -415,7 +418,7 @@ internal sealed class LogWriter : IDisposable
         {
             throw new InvalidOperationException($"a batch of {written} bytes was measured as {bytes}");
         }
-        buffer.Take((int)bytes - written).Clear();
+        buffer.Reserve((int)bytes - written).Clear();
         offset += bytes;
     }
 
@@ -443,18 +446,6 @@ internal sealed class LogWriter : IDisposable
         {
             throw new IOException($"The log failed before: {failure.Message}", failure);
         }
-    }
-
-    /// <summary>
-    /// SplitMix64 over the random seed handed in: a salt never comes twice in one life, and two lives do not share
-    /// them.
-    /// </summary>
-    private ulong NextSalt()
-    {
-        ulong z = saltSeed += 0x9E3779B97F4A7C15;
-        z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;
-        z = (z ^ (z >> 27)) * 0x94D049BB133111EB;
-        return z ^ (z >> 31);
     }
 
     private readonly record struct NewSegment(IFile File, long Bytes, long FilledTo, long RestatementBytes);

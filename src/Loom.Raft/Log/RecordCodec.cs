@@ -126,36 +126,16 @@ internal static class RecordCodec
     /// <summary>The mark of a HardState, Base or Snapshot record.</summary>
     public static LogMark ReadMark(RecordKind kind, ReadOnlySpan<byte> payload, int before = 0)
     {
-        long first = BinaryPrimitives.ReadInt64LittleEndian(payload);
-        return kind switch
+        WireReader reader = new(payload);
+        if (kind == RecordKind.HardState)
         {
-            RecordKind.HardState => new LogMark(
-                before,
-                kind,
-                new HardState(first, new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(payload[8..]))),
-                0,
-                0
-            ),
-            RecordKind.Base => new LogMark(
-                before,
-                kind,
-                default,
-                first,
-                BinaryPrimitives.ReadInt64LittleEndian(payload[8..])
-            ),
-            _ => new LogMark(
-                before,
-                kind,
-                default,
-                first,
-                BinaryPrimitives.ReadInt64LittleEndian(payload[8..]),
-                new SnapshotBase(
-                    BinaryPrimitives.ReadInt64LittleEndian(payload[16..]),
-                    BinaryPrimitives.ReadInt64LittleEndian(payload[24..]),
-                    payload[SnapshotHeaderBytes..].ToArray()
-                )
-            ),
-        };
+            return new LogMark(before, kind, new HardState(reader.Int64(), new MemberId(reader.UInt64())), 0, 0);
+        }
+
+        (long index, long term) = (reader.Int64(), reader.Int64());
+        SnapshotBase? snapshot =
+            kind == RecordKind.Base ? null : new(reader.Int64(), reader.Int64(), reader.TakeRest().ToArray());
+        return new LogMark(before, kind, default, index, term, snapshot);
     }
 
     public static void WriteEntry(Span<byte> payload, in Entry entry)
@@ -197,15 +177,11 @@ internal readonly record struct BatchHead(LogPosition Vouched, int Bytes, int Re
         );
     }
 
-    public static BatchHead Decode(ReadOnlySpan<byte> payload) =>
-        new(
-            new LogPosition(
-                BinaryPrimitives.ReadInt64LittleEndian(payload),
-                BinaryPrimitives.ReadInt64LittleEndian(payload[8..])
-            ),
-            BinaryPrimitives.ReadInt32LittleEndian(payload[16..]),
-            BinaryPrimitives.ReadInt32LittleEndian(payload[20..])
-        );
+    public static BatchHead Decode(ReadOnlySpan<byte> payload)
+    {
+        WireReader reader = new(payload);
+        return new(new LogPosition(reader.Int64(), reader.Int64()), reader.Int32(), reader.Int32());
+    }
 
     /// <summary>
     /// Looks at a block without knowing the chain: is it the head of a batch of this segment, and what did it vouch for

@@ -111,16 +111,9 @@ internal readonly record struct SegmentHeader(
             );
         }
 
-        header = new SegmentHeader(
-            new LogIdentity(
-                BinaryPrimitives.ReadUInt64LittleEndian(block[8..]),
-                new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(block[16..]))
-            ),
-            BinaryPrimitives.ReadInt64LittleEndian(block[24..]),
-            BinaryPrimitives.ReadUInt64LittleEndian(block[32..]),
-            BinaryPrimitives.ReadInt64LittleEndian(block[40..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(block[48..])
-        );
+        WireReader reader = new(block[8..]);
+        LogIdentity identity = new(reader.UInt64(), new MemberId(reader.UInt64()));
+        header = new SegmentHeader(identity, reader.Int64(), reader.UInt64(), reader.Int64(), reader.UInt32());
         return true;
     }
 }

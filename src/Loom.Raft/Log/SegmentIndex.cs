@@ -78,23 +78,6 @@ internal sealed class SegmentIndex(int strideBytes)
         streamLast = baseIndex;
     }
 
-    private int PlaceOf(long index)
-    {
-        int low = 0,
-            high = places.Count;
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            if (places[middle].FirstIndex <= index)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-            }
-        }
-
-        return low - 1;
-    }
+    private int PlaceOf(long index) =>
+        Bisection.First(0, places.Count, (places, index), static (at, s) => s.places[at].FirstIndex > s.index) - 1;
 }

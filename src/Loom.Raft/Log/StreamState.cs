@@ -219,21 +219,15 @@ internal sealed class StreamState
     /// </summary>
     public static StreamState DecodeRestatement(ReadOnlySpan<byte> payload, out int configurationsToCome)
     {
-        configurationsToCome = BinaryPrimitives.ReadInt32LittleEndian(payload[48..]);
-        TermRuns terms = new(
-            BinaryPrimitives.ReadInt64LittleEndian(payload),
-            BinaryPrimitives.ReadInt64LittleEndian(payload[8..])
-        );
-        return new StreamState([], terms)
+        WireReader reader = new(payload);
+        StreamState state = new([], new TermRuns(reader.Int64(), reader.Int64()))
         {
-            LastIndex = BinaryPrimitives.ReadInt64LittleEndian(payload[16..]),
-            CommitHint = BinaryPrimitives.ReadInt64LittleEndian(payload[24..]),
-            HardState = new HardState(
-                BinaryPrimitives.ReadInt64LittleEndian(payload[32..]),
-                new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(payload[40..]))
-            ),
-            ClusterTime = BinaryPrimitives.ReadInt64LittleEndian(payload[52..]),
+            LastIndex = reader.Int64(),
+            CommitHint = reader.Int64(),
+            HardState = new HardState(reader.Int64(), new MemberId(reader.UInt64())),
         };
+        (configurationsToCome, state.ClusterTime) = (reader.Int32(), reader.Int64());
+        return state;
     }
 
     public void AddRestated(ReadOnlySpan<byte> payload) =>

@@ -180,25 +180,20 @@ internal sealed class SyncedEnd : IDisposable
             );
         }
 
-        LogIdentity found = new(
-            BinaryPrimitives.ReadUInt64LittleEndian(slot.AsSpan(8)),
-            new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(slot.AsSpan(16)))
-        );
+        WireReader reader = new(slot.AsSpan(8));
+        LogIdentity found = new(reader.UInt64(), new MemberId(reader.UInt64()));
         if (Identity is { } expected && found != expected)
         {
             throw LogDamage.Foreign(path, found, expected);
         }
         Identity = found;
-        ulong count = BinaryPrimitives.ReadUInt64LittleEndian(slot.AsSpan(24));
+        ulong count = reader.UInt64();
         if (count > counter)
         {
             counter = count;
             writtenSlot = number;
             Outline = outlineLength == 0 ? null : LogOutline.Decode(slot.AsSpan(HeadBytes, outlineLength));
-            Position = new LogPosition(
-                BinaryPrimitives.ReadInt64LittleEndian(slot.AsSpan(32)),
-                BinaryPrimitives.ReadInt64LittleEndian(slot.AsSpan(40))
-            );
+            Position = new LogPosition(reader.Int64(), reader.Int64());
         }
 
         return true;

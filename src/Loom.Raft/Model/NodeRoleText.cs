@@ -8,26 +8,8 @@ internal sealed class NodeRoleText : JsonStringEnumConverter<NodeRole>
 {
     /// <summary>Writes the text of a role as JSON, and reads it.</summary>
     public NodeRoleText()
-        : base(new Names()) { }
+        : base(JsonNamingPolicy.CamelCase) { }
 
     /// <summary>The text of <paramref name="role"/>.</summary>
-    public static string Of(NodeRole role) =>
-        role switch
-        {
-            NodeRole.Forming => "forming",
-            NodeRole.Follower => "follower",
-            NodeRole.Candidate => "candidate",
-            NodeRole.Leader => "leader",
-            NodeRole.Standby => "standby",
-            NodeRole.Learner => "learner",
-            NodeRole.Observer => "observer",
-            NodeRole.Failed => "failed",
-            NodeRole.Stopped => "stopped",
-            _ => throw new ArgumentOutOfRangeException(nameof(role)),
-        };
-
-    private sealed class Names : JsonNamingPolicy
-    {
-        public override string ConvertName(string name) => Of(Enum.Parse<NodeRole>(name));
-    }
+    public static string Of(NodeRole role) => JsonNamingPolicy.CamelCase.ConvertName(role.ToString());
 }

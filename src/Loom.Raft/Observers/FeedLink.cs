@@ -182,7 +182,7 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
 
     private void Refuse(string reason)
     {
-        SnapshotRefusal refusal = new(RefusalReason.Failed, 0, reason);
+        SnapshotRefusal refusal = new(RefusalReason.Failed, reason);
         connection.Send(FrameKind.SnapshotRefusal, source.Encode(refusal, TransferCodec.Encode));
         stage = Stage.Refused;
     }

@@ -114,17 +114,8 @@ internal sealed class FeedTail
         return new FeedBatch(entries, hash, view);
     }
 
-    private int PlaceBehind(long index)
-    {
-        (int low, int high) = (first, batches.Count);
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            (low, high) = batches[middle].Last <= index ? (middle + 1, high) : (low, middle);
-        }
-
-        return low;
-    }
+    private int PlaceBehind(long index) =>
+        Bisection.First(first, batches.Count, (batches, index), static (at, s) => s.batches[at].Last > s.index);
 
     private readonly record struct Kept(IReadOnlyList<Entry> Entries, long Last, UInt128 Hash, long Bytes);
 }

@@ -212,9 +212,6 @@ internal sealed class ObserverCore
             case ApplyPaused e:
                 (applyPause, effects.StatusChanged) = (e.Reason, true);
                 break;
-            case ApplyFailed e:
-                Fail(e.Error);
-                break;
             case HostFailed e:
                 Fail(e.Error);
                 break;

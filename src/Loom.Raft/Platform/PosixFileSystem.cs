@@ -11,10 +11,18 @@ internal sealed class PosixFileSystem : IFileSystem
 {
     public static readonly PosixFileSystem Instance = new();
 
+    /// <summary>
+    /// For a caller that only reads. A call that would change a file is refused, and a flush does nothing. So a user
+    /// without write permission can verify a directory, and the directory stays as it was.
+    /// </summary>
+    public static readonly PosixFileSystem ReadOnly = new() { IsReadOnly = true };
+
+    private bool IsReadOnly { get; init; }
+
     public bool FileExists(string path) => File.Exists(path);
 
     public void CreateDirectory(string path) =>
-        Checked("create directory", path, () => Posix.CreatePrivateDirectory(path));
+        Change("create directory", path, () => Posix.CreatePrivateDirectory(path));
 
     public IReadOnlyList<string> ListFiles(string directory)
     {
@@ -30,23 +38,44 @@ internal sealed class PosixFileSystem : IFileSystem
 
     public IFile Open(string path, bool create)
     {
+        RefuseIf(IsReadOnly && create, "create", path);
         SafeFileHandle? handle = null;
         Checked("open", path, () =>
             handle = File.OpenHandle(
                 path,
                 create ? FileMode.OpenOrCreate : FileMode.Open,
-                FileAccess.ReadWrite,
+                IsReadOnly ? FileAccess.Read : FileAccess.ReadWrite,
                 FileShare.ReadWrite | FileShare.Delete
             )
         );
-        return new PosixFile(path, handle!);
+        return new PosixFile(path, handle!, IsReadOnly);
     }
 
-    public void Rename(string from, string to) => Checked("rename", from, () => File.Move(from, to, overwrite: true));
+    public void Rename(string from, string to) => Change("rename", from, () => File.Move(from, to, overwrite: true));
 
-    public void Delete(string path) => Checked("delete", path, () => File.Delete(path));
+    public void Delete(string path) => Change("delete", path, () => File.Delete(path));
 
-    public void FlushDirectory(string path) => Posix.FlushDirectory(path);
+    public void FlushDirectory(string path)
+    {
+        if (!IsReadOnly)
+        {
+            Posix.FlushDirectory(path);
+        }
+    }
+
+    private void Change(string act, string path, Action operation)
+    {
+        RefuseIf(IsReadOnly, act, path);
+        Checked(act, path, operation);
+    }
+
+    private static void RefuseIf(bool isRefused, string act, string path)
+    {
+        if (isRefused)
+        {
+            throw new InvalidOperationException($"{path} is only looked at: nothing may {act} it");
+        }
+    }
 
     /// <summary>Turns what .NET throws for a refused operation into the one exception of the contract.</summary>
     private static void Checked(string act, string path, Action operation)
@@ -65,7 +94,7 @@ internal sealed class PosixFileSystem : IFileSystem
     private static IOException Failure(string message, Exception cause) =>
         Posix.IsOutOfSpace(cause.HResult) ? new NoSpaceException(message, cause) : new IOException(message, cause);
 
-    private sealed class PosixFile(string path, SafeFileHandle handle) : IFile
+    private sealed class PosixFile(string path, SafeFileHandle handle, bool isReadOnly) : IFile
     {
         public long Length => RandomAccess.GetLength(handle);
 
@@ -94,6 +123,7 @@ internal sealed class PosixFileSystem : IFileSystem
 
         public void Write(long offset, ReadOnlySpan<byte> bytes)
         {
+            RefuseIf(isReadOnly, "write", path);
             try
             {
                 RandomAccess.Write(handle, bytes, offset);
@@ -106,6 +136,7 @@ internal sealed class PosixFileSystem : IFileSystem
 
         public void SetLength(long length)
         {
+            RefuseIf(isReadOnly, "cut", path);
             try
             {
                 RandomAccess.SetLength(handle, length);
@@ -118,6 +149,7 @@ internal sealed class PosixFileSystem : IFileSystem
 
         public void Allocate(long length)
         {
+            RefuseIf(isReadOnly, "allocate", path);
             long before = Length;
             if (length <= before)
             {
@@ -142,7 +174,13 @@ internal sealed class PosixFileSystem : IFileSystem
             }
         }
 
-        public void Flush() => Posix.FlushData(path, handle);
+        public void Flush()
+        {
+            if (!isReadOnly)
+            {
+                Posix.FlushData(path, handle);
+            }
+        }
 
         public void Dispose() => handle.Dispose();
     }

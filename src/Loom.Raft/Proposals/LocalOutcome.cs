@@ -1,4 +1,5 @@
 using Loom.Raft.Model;
+using Loom.Raft.Sessions;
 
 namespace Loom.Raft.Proposals;
 
@@ -8,7 +9,7 @@ internal readonly record struct LocalOutcome(
     long Term,
     EntryKind Kind,
     ProposalId Id,
-    ApplyVerdict Verdict,
+    SessionVerdict Verdict,
     Outcome Outcome,
     object? Result
 );

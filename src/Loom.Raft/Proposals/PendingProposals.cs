@@ -1,23 +1,16 @@
 using System.Diagnostics;
-using Loom.Raft.Model;
 
 namespace Loom.Raft.Proposals;
-
-/// <summary>How a settled sequence ended.</summary>
-internal readonly record struct SettledProposal(ProposalId Id, bool Applied, ProposalResult Result);
 
 /// <summary>
 /// The proposals of this process that have a number and are not settled, found by that number (decision 0004, P1): a
 /// window of <c>capacity</c> from the floor.
 /// Invariants: every number below <see cref="Floor"/> is settled; the number at the floor is not (or floor = next);
 /// next ≤ floor + capacity.
-/// It also keeps how the last <c>capacity</c> settled ones ended: a request that comes after the floor passed is
-/// given its result from here, for the replicated table forgot (P1).
 /// </summary>
 internal sealed class PendingProposals(int capacity)
 {
     private readonly Pending?[] ring = new Pending?[capacity];
-    private readonly SettledProposal[] settled = new SettledProposal[capacity];
 
     public long Floor { get; private set; } = 1;
 
@@ -37,22 +30,14 @@ internal sealed class PendingProposals(int capacity)
     public Pending? Find(long number) => number >= Floor && number < Next ? ring[Slot(number)] : null;
 
     /// <summary>The outcome of this number is known for good: it falls under the floor with all below it.</summary>
-    public void Settle(Pending pending, long number, bool applied, in ProposalResult result)
+    public void Settle(Pending pending, long number)
     {
         Debug.Assert(ReferenceEquals(ring[Slot(number)], pending), "settled once");
         ring[Slot(number)] = null;
-        settled[Slot(number)] = new SettledProposal(pending.Id, applied, result);
         while (Floor < Next && ring[Slot(Floor)] is null)
         {
             Floor++;
         }
-    }
-
-    /// <summary>How a settled proposal ended, while it is among the last ones.</summary>
-    public SettledProposal? FindSettled(ProposalId id)
-    {
-        SettledProposal kept = settled[Slot(id.Sequence)];
-        return kept.Id == id && id != default ? kept : null;
     }
 
     /// <summary>

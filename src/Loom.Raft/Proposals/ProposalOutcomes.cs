@@ -17,7 +17,7 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
             && unsettled.FindAt(outcome.Index) is { Kind: not EntryKind.OpenSession } taken
         )
         {
-            Finish(taken, outcome with { Verdict = ApplyVerdict.Applied });
+            Finish(taken, outcome with { Verdict = SessionVerdict.Apply });
             return;
         }
 #endif
@@ -73,8 +73,8 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
     {
         switch (outcome.Verdict)
         {
-            case ApplyVerdict.Applied or ApplyVerdict.Deduplicated:
-                bool deduplicated = outcome.Verdict == ApplyVerdict.Deduplicated;
+            case SessionVerdict.Apply or SessionVerdict.Repeat:
+                bool deduplicated = outcome.Verdict == SessionVerdict.Repeat;
                 ProposalResult result = new(
                     outcome.Index,
                     outcome.Outcome,
@@ -82,14 +82,14 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
                     deduplicated
                 );
                 unsettled.Complete(pending, 0, default, result);
-                unsettled.Settle(pending, applied: true, result with { Result = null });
+                unsettled.Settle(pending);
                 break;
-            case ApplyVerdict.SessionExpired when pending.IsOfClient:
+            case SessionVerdict.SessionExpired when pending.IsOfClient:
                 // No attempt of this replica applies any more. Only the client knows of its attempts elsewhere (P6).
                 unsettled.Complete(pending, RaftErrorCode.OutcomeLost, WriteOutcome.NotApplied, default);
-                unsettled.Settle(pending, applied: false, default);
+                unsettled.Settle(pending);
                 break;
-            case ApplyVerdict.SessionExpired:
+            case SessionVerdict.SessionExpired:
                 unsettled.RestartSession();
                 break;
             default:
@@ -105,7 +105,7 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
             case SessionVerdict.Repeat:
                 ProposalResult result = new(index, decision.Outcome, null, Deduplicated: true);
                 unsettled.Complete(pending, 0, default, result);
-                unsettled.Settle(pending, applied: true, result);
+                unsettled.Settle(pending);
                 break;
             case SessionVerdict.SessionExpired when pending.IsOfClient:
                 unsettled.Conclude(pending, RaftErrorCode.OutcomeLost);
@@ -132,6 +132,6 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
     private void Lose(Pending pending)
     {
         unsettled.Complete(pending, RaftErrorCode.Failed, WriteOutcome.Unknown, default);
-        unsettled.Settle(pending, applied: false, default);
+        unsettled.Settle(pending);
     }
 }

@@ -18,7 +18,7 @@ internal sealed class ProposalQueue(ReplicaOptions options)
     /// <param name="others">Proposals that take a place and are not in this queue.</param>
     public bool IsFull(ProposalRequest request, int others)
     {
-        bool reserved = request.Priority == ProposalPriority.Reserved;
+        bool reserved = request.IsReserved;
         int places = options.MaxWaitingProposals + (reserved ? options.MaxWaitingProposals / 8 : 0);
         long room = options.MaxProposalQueueBytes + (reserved ? options.MaxProposalQueueBytes / 8 : 0);
         return waiting.Count + others >= places || bytes + request.Payload.Length > room;

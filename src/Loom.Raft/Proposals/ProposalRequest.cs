@@ -3,41 +3,32 @@ using Loom.Raft.Replica;
 
 namespace Loom.Raft.Proposals;
 
-/// <summary>Who may use the reserve when queues are full (S6).</summary>
-internal enum ProposalPriority : byte
-{
-    Normal = 0,
-
-    /// <summary>Deletes, compactions, revocations, membership: admitted into the reserve.</summary>
-    Reserved = 1,
-}
-
 /// <summary>
 /// A caller's wish to have a payload applied. The driver makes it, hands it over in <see cref="ProposalRequested"/> and
 /// never touches it until its completion.
 /// </summary>
 /// <param name="payload">The application's bytes; not changed by anyone from now on.</param>
 /// <param name="deadline">Absolute, ns: then the caller learns NotApplied or Unknown (P3).</param>
-/// <param name="priority">Whether the reserve is open to it.</param>
+/// <param name="isReserved">It may use the reserve when queues are full (S6): deletes, compactions, revocations, membership.</param>
 /// <param name="caller">The driver's own (a completion source); never read in here.</param>
 internal sealed class ProposalRequest(
     ReadOnlyMemory<byte> payload,
     long deadline,
-    ProposalPriority priority = ProposalPriority.Normal,
+    bool isReserved = false,
     object? caller = null
 )
 {
     private ProposalBody unsealed;
 
     /// <summary>The first envelope is written into <paramref name="body"/> itself.</summary>
-    public ProposalRequest(ProposalBody body, long deadline, ProposalPriority priority, object? caller)
-        : this(body.Payload, deadline, priority, caller) => unsealed = body;
+    public ProposalRequest(ProposalBody body, long deadline, bool isReserved, object? caller)
+        : this(body.Payload, deadline, isReserved, caller) => unsealed = body;
 
     public ReadOnlyMemory<byte> Payload { get; } = payload;
 
     public long Deadline { get; } = deadline;
 
-    public ProposalPriority Priority { get; } = priority;
+    public bool IsReserved { get; } = isReserved;
 
     public object? Caller { get; } = caller;
 

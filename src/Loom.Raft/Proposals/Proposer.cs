@@ -1,5 +1,4 @@
 using Loom.Raft.Consensus;
-using Loom.Raft.Model;
 
 namespace Loom.Raft.Proposals;
 
@@ -35,9 +34,6 @@ internal sealed class Proposer
 
     /// <summary>Proposals that are not settled, waiting ones included.</summary>
     public long Unsettled => unsettled.Count;
-
-    /// <inheritdoc cref="UnsettledProposals.FindSettled"/>
-    public SettledProposal? FindSettled(ProposalId id) => unsettled.FindSettled(id);
 
     /// <summary>
     /// Takes a request, or refuses it at once with <paramref name="gate"/> (0: open) or because a bound is reached.
@@ -117,7 +113,7 @@ internal sealed class Proposer
         {
             if (pending.Request is null)
             {
-                unsettled.Settle(pending, applied: false, default);
+                unsettled.Settle(pending);
                 return;
             }
 
@@ -140,7 +136,7 @@ internal sealed class Proposer
     {
         if (pending.NoOpenAttempt && pending.Request is null && pending.Kind != EntryKind.OpenSession)
         {
-            unsettled.Settle(pending, applied: false, default);
+            unsettled.Settle(pending);
             return;
         }
 #if LOOM_MUTATIONS

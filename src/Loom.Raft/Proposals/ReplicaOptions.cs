@@ -33,7 +33,7 @@ internal sealed record ReplicaOptions
 
     /// <summary>
     /// Proposals waiting for a place in the session's window (P1, P5): beyond → NotApplied(Overloaded). A reserve of an
-    /// eighth on top is kept for <see cref="Proposals.ProposalPriority.Reserved"/>.
+    /// eighth on top is kept for <see cref="ProposalRequest.IsReserved"/>.
     /// </summary>
     public int MaxWaitingProposals { get; init; } = 16 * 1024;
 

@@ -31,9 +31,6 @@ internal sealed class UnsettledProposals(
 
     public long Count => queue.Count + (numbered.Next - numbered.Floor) + ofClients.Count;
 
-    /// <summary>How a proposal of this session ended, while it is among the last 1,024 settled (P1).</summary>
-    public SettledProposal? FindSettled(ProposalId id) => numbered.FindSettled(id);
-
     /// <summary>The unsettled proposal with this id, or null.</summary>
     public Pending? Find(ProposalId id) =>
         Session != 0 && id.Session == Session ? numbered.Find(id.Sequence) : ofClients.GetValueOrDefault(id);
@@ -142,7 +139,7 @@ internal sealed class UnsettledProposals(
     }
 
     /// <summary>The outcome of this number is known for good.</summary>
-    public void Settle(Pending pending, bool applied, in ProposalResult result)
+    public void Settle(Pending pending)
     {
         forwarder.Forget(pending, PendingState.Settled);
         queue.Release(pending);
@@ -152,7 +149,7 @@ internal sealed class UnsettledProposals(
         }
         else
         {
-            numbered.Settle(pending, pending.Id.Sequence, applied, result);
+            numbered.Settle(pending, pending.Id.Sequence);
         }
     }
 
@@ -174,7 +171,7 @@ internal sealed class UnsettledProposals(
         }
         else if (pending.NoOpenAttempt || pending.IsOfClient)
         {
-            Settle(pending, applied: false, default);
+            Settle(pending);
         }
     }
 
@@ -263,7 +260,7 @@ internal sealed class UnsettledProposals(
         }
         pending.Request = null;
         Pending retry = Begin(pending.Kind, pending.Payload, request);
-        Settle(pending, applied: false, default);
+        Settle(pending);
         queue.Enqueue(retry);
         return true;
     }

@@ -27,16 +27,11 @@ internal sealed class CommitQuorum
         }
 
         ids = [.. sorted];
-        incoming = Positions(configuration.Voters);
-        outgoing = Positions(configuration.OutgoingVoters);
+        incoming = [.. configuration.Voters.Select(PositionOf)];
+        outgoing = [.. configuration.OutgoingVoters.Select(PositionOf)];
         datacenters = NumberDatacenters(configuration);
         voters = new bool[ids.Length];
-        foreach (int position in incoming)
-        {
-            voters[position] = true;
-        }
-
-        foreach (int position in outgoing)
+        foreach (int position in incoming.Concat(outgoing))
         {
             voters[position] = true;
         }
@@ -91,6 +86,22 @@ internal sealed class CommitQuorum
         return reached;
     }
 
+    /// <summary>Whether all other members together are a CommitQuorum.</summary>
+    public bool IsReachedWithout(IEnumerable<MemberId> lost)
+    {
+        long[] alive = new long[Count];
+        Array.Fill(alive, 1);
+        foreach (MemberId id in lost)
+        {
+            if (PositionOf(id) is >= 0 and int position)
+            {
+                alive[position] = 0;
+            }
+        }
+
+        return Reached(alive) >= 1;
+    }
+
     /// <summary>The largest value that a majority of each half reaches (E5: what an election needs).</summary>
     public long Elected(ReadOnlySpan<long> values)
     {
@@ -100,22 +111,14 @@ internal sealed class CommitQuorum
             return Majority.Reached([.. incoming.Union(outgoing)], values);
         }
 #endif
-        return incoming.Length == 0 ? long.MinValue : Joint.Reached(incoming, outgoing, values);
+        // A joint configuration needs both majorities (thesis 4.3). An empty old half restrains nothing.
+        return incoming.Length == 0
+            ? long.MinValue
+            : Math.Min(Majority.Reached(incoming, values), Majority.Reached(outgoing, values));
     }
 
     private bool IsPlaceOfAllKnown() =>
         Array.TrueForAll(outgoing, voter => datacenters[voter] != TwoDatacenters.UnknownPlace);
-
-    private int[] Positions(IEnumerable<MemberId> members)
-    {
-        List<int> positions = new();
-        foreach (MemberId id in members)
-        {
-            positions.Add(PositionOf(id));
-        }
-
-        return [.. positions];
-    }
 
     /// <summary>
     /// Datacenters are numbered from 1; who is no member (a leaving voter) keeps

@@ -22,14 +22,11 @@ internal static class AppliedSection
     public static byte[] Encode(UInt128 applyHash, long clusterTime, SessionTable sessions, Lineage? lineage = null)
     {
         WireWriter writer = new();
+        writer.Byte(Version);
+        BinaryPrimitives.WriteUInt128LittleEndian(writer.Reserve(16), applyHash);
+        writer.Int64(clusterTime);
         (lineage ?? Lineage.Empty).Encode(writer);
-        byte[] table = [.. writer.Written, .. sessions.Serialize()];
-        byte[] bytes = new byte[HeaderBytes + table.Length];
-        bytes[0] = Version;
-        BinaryPrimitives.WriteUInt128LittleEndian(bytes.AsSpan(1), applyHash);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(17), clusterTime);
-        table.CopyTo(bytes, HeaderBytes);
-        return bytes;
+        return [.. writer.Written, .. sessions.Serialize()];
     }
 
     /// <summary>Fills the session table and returns the rest.</summary>
@@ -67,7 +64,7 @@ internal static class AppliedSection
         {
             WireReader reader = new(bytes[HeaderBytes..]);
             lineage = Lineage.Decode(ref reader);
-            sessions.Deserialize(bytes[^reader.Remaining..]);
+            sessions.Deserialize(reader.TakeRest());
         }
         catch (Exception error) when (error is FormatException or WireException)
         {

@@ -39,7 +39,7 @@ internal sealed class AppliedState(
 
         stateSwitch.Advance(proposer);
         stateSwitch.NoticeWanted(exchange.IsQuarantined || LacksData || compactedEntry == applyQueue.HandedOver + 1);
-        core.LacksState = stateSwitch.Wanted is not null || stateSwitch.IsUnderWay;
+        core.Inputs.LacksState = stateSwitch.Wanted is not null || stateSwitch.IsUnderWay;
         reads.ServeLeased(applyQueue.Applied);
     }
 

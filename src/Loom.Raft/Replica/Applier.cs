@@ -114,7 +114,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     public string Describe(in Entry entry) => machine.Describe(Envelope.Payload(entry.Body).Span);
 
     /// <summary>
-    /// Applies one work. After an exception this replica is broken (decision 0030): report <see cref="ApplyFailed"/>.
+    /// Applies one work. After an exception this replica is broken (decision 0030): report <see cref="HostFailed"/>.
     /// </summary>
     public AppliedBatch ApplyBatch(ApplyWork work)
     {
@@ -198,7 +198,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     {
         sessions.Advance(entry.ClusterTime);
         ref Decided decision = ref decided[position];
-        decision = new Decided { Verdict = ApplyVerdict.Applied };
+        decision = new Decided { Verdict = SessionVerdict.Apply };
         switch (entry.Kind)
         {
             case EntryKind.Configuration when machine.ObservesMembers:
@@ -253,18 +253,13 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         }
 
         decision.Outcome = response.Outcome;
-        decision.Verdict = response.Verdict switch
-        {
-            SessionVerdict.Apply => ApplyVerdict.Applied,
-            SessionVerdict.Repeat => ApplyVerdict.Deduplicated,
-            SessionVerdict.StaleSequence => ApplyVerdict.StaleSequence,
-            SessionVerdict.SessionExpired => ApplyVerdict.SessionExpired,
-            SessionVerdict.BeyondWindow => ApplyVerdict.BeyondWindow,
-            _ => throw new InvalidOperationException(
-                $"session of entry {entry.Index} still waits for an outcome that was recorded"
-            ),
-        };
-        return decision.Verdict == ApplyVerdict.Applied;
+        decision.Verdict =
+            response.Verdict != SessionVerdict.Wait
+                ? response.Verdict
+                : throw new InvalidOperationException(
+                    $"session of entry {entry.Index} still waits for an outcome that was recorded"
+                );
+        return decision.Verdict == SessionVerdict.Apply;
     }
 
     private static EnvelopeHeader Verified(in Entry entry)
@@ -380,7 +375,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     private struct Decided
     {
         public ProposalId Id;
-        public ApplyVerdict Verdict;
+        public SessionVerdict Verdict;
         public Outcome Outcome;
         public UInt128 Hash;
         public object? Result;

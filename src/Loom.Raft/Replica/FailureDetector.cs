@@ -40,7 +40,7 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
         (link.Term, link.BeatAt) = (core.Term, now);
         if (message.From == core.Leader || core.Role == RaftRole.Leader)
         {
-            core.MeasuredTimeout = link.Silence.Timeout;
+            core.Inputs.MeasuredTimeout = link.Silence.Timeout;
         }
 
         Heard(now, message.From);

@@ -67,7 +67,7 @@ internal sealed class LeaseReads(
             wantedUntil = now + (options.ReadLeaseIdleDurations * duration);
         }
 
-        bool wants = duration > 0 && now < wantedUntil && gate.GivesState && !core.LacksState;
+        bool wants = duration > 0 && now < wantedUntil && gate.GivesState && !core.Inputs.LacksState;
         if (wants != isWanted)
         {
             isWanted = wants;

@@ -70,20 +70,9 @@ internal sealed class LogRetention(ReplicaOptions options)
     private long Tail(long previous, long applied, IReplicaLog log)
     {
         long low = Math.Max(log.BaseIndex, applied - options.SnapshotCatchUpEntries);
-        long high = Math.Max(low, previous);
-        while (low < high && log.BytesAbove(low) > options.SnapshotCatchUpBytes)
-        {
-            long middle = low + ((high - low) / 2);
-            if (log.BytesAbove(middle) > options.SnapshotCatchUpBytes)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-            }
-        }
-
-        return low;
+        long most = options.SnapshotCatchUpBytes;
+        return low < previous && log.BytesAbove(low) > most
+            ? Bisection.First(low, previous, (log, most), static (at, s) => s.log.BytesAbove(at) <= s.most)
+            : low;
     }
 }

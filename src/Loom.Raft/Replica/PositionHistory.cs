@@ -81,16 +81,8 @@ internal sealed class PositionHistory
         }
     }
 
-    private static long LastOfTerm(IRaftLog log, long term, long inside, long beyond)
-    {
-        while (beyond - inside > 1)
-        {
-            long middle = inside + ((beyond - inside) / 2);
-            (inside, beyond) = log.TermAt(middle) == term ? (middle, beyond) : (inside, middle);
-        }
-
-        return inside;
-    }
+    private static long LastOfTerm(IRaftLog log, long term, long inside, long beyond) =>
+        Bisection.First(inside + 1, beyond, (log, term), static (at, s) => s.log.TermAt(at) != s.term) - 1;
 
     private void Add(long index, long term, long time)
     {

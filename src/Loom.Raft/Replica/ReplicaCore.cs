@@ -1,5 +1,4 @@
 using Loom.Raft.Consensus;
-using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 
 namespace Loom.Raft.Replica;
@@ -144,9 +143,6 @@ internal sealed class ReplicaCore
     /// </summary>
     public long UnsettledProposals => proposer.Unsettled;
 
-    /// <summary>How a proposal of this process ended, while it is among the last settled (P1).</summary>
-    public SettledProposal? FindSettled(ProposalId id) => proposer.FindSettled(id);
-
     /// <summary>A picture of this replica; the host adds what the connections know.</summary>
     public RaftNodeStatus CaptureStatus() => status.Capture(Lease.Published is not null);
 
@@ -279,9 +275,6 @@ internal sealed class ReplicaCore
                 break;
             case PeerDisconnected { Channel: PeerChannel.Forward } e:
                 proposer.OnDisconnected(e.Peer);
-                break;
-            case ApplyFailed e:
-                Fail(e.Error);
                 break;
             case HostFailed e:
                 Fail(e.Error);

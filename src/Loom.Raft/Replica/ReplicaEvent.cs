@@ -110,10 +110,7 @@ internal sealed record CaptureRequested(Action<CapturedSnapshot?> Done) : Replic
 /// <summary>The applier has captured the state between two works; null: nothing is applied yet.</summary>
 internal sealed record StateCaptured(IStateSnapshot? State, Action<CapturedSnapshot?> Done) : ReplicaEvent;
 
-/// <summary>The applier threw: this replica is broken and stops (decision 0030).</summary>
-internal sealed record ApplyFailed(Exception Error) : ReplicaEvent;
-
-/// <summary>Something else that this replica cannot live without failed (a thread, a watchdog).</summary>
+/// <summary>Something that this replica cannot live without has failed: the applier (decision 0030), a thread, a watchdog.</summary>
 internal sealed record HostFailed(Exception Error) : ReplicaEvent;
 
 /// <summary>

@@ -13,9 +13,7 @@ internal sealed class Session(long id, SessionOwner owner)
     /// <summary>Cluster time of the last entry that named it.</summary>
     public long LastUsed { get; set; }
 
-    public Session? Older { get; set; }
-
-    public Session? Newer { get; set; }
+    public LinkedListNode<Session> Place => field ??= new(this);
 
 #if LOOM_MUTATIONS
     public long LastSequence { get; set; } = -1;

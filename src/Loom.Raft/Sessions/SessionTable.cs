@@ -22,12 +22,13 @@ internal sealed class SessionTable
 
     /// <summary>Ascending by id: ids are log indexes, so a new one goes to the end.</summary>
     private readonly List<Session> sessions = [];
+
+    /// <summary>The one that was unused longest comes first.</summary>
+    private readonly LinkedList<Session> byLastUse = new();
     private volatile ImmutableSortedDictionary<long, SessionOwner> owners = ImmutableSortedDictionary<
         long,
         SessionOwner
     >.Empty;
-    private Session? oldest;
-    private Session? newest;
     private int outcomes;
     private long lastIndex;
 
@@ -56,7 +57,7 @@ internal sealed class SessionTable
     public void Advance(long clusterTime)
     {
         // Cluster time never decreases, so the order of last use is the order of expiry.
-        while (oldest is not null && clusterTime - oldest.LastUsed > LifetimeNanoseconds)
+        while (byLastUse.First?.Value is { } oldest && clusterTime - oldest.LastUsed > LifetimeNanoseconds)
         {
             End(oldest);
         }
@@ -71,7 +72,7 @@ internal sealed class SessionTable
         Advance(clusterTime);
         if (sessions.Count >= maxSessions)
         {
-            End(oldest!);
+            End(byLastUse.First!.Value);
         }
 
         Insert(new Session(index, owner) { LastUsed = clusterTime });
@@ -157,14 +158,14 @@ internal sealed class SessionTable
     }
 
     /// <summary>Canonical bytes, for snapshots. Nothing may be pending.</summary>
-    public byte[] Serialize() => SessionTableCodec.Encode(oldest, sessions.Count, outcomes);
+    public byte[] Serialize() => SessionTableCodec.Encode(byLastUse, outcomes);
 
     /// <summary>Replaces the content by <see cref="Serialize"/>d bytes.</summary>
     public void Deserialize(ReadOnlySpan<byte> bytes)
     {
         List<Session> read = SessionTableCodec.Decode(bytes);
         sessions.Clear();
-        oldest = newest = null;
+        byLastUse.Clear();
         outcomes = 0;
         lastIndex = 0;
 
@@ -178,9 +179,6 @@ internal sealed class SessionTable
         // In one step: a reader must not take a session that is still to be inserted for one that has ended.
         owners = read.ToImmutableSortedDictionary(static session => session.Id, static session => session.Owner);
     }
-
-    /// <summary>128-bit hash of the canonical bytes.</summary>
-    public UInt128 Hash() => Diagnostics.StableHash.Of(Serialize());
 
     private static SessionDecision Classify(Session session, long sequence)
     {
@@ -255,9 +253,9 @@ internal sealed class SessionTable
             return;
         }
 #endif
-        while (outcomes >= maxOutcomes && oldest != session)
+        while (outcomes >= maxOutcomes && byLastUse.First != session.Place)
         {
-            End(oldest!);
+            End(byLastUse.First!.Value);
         }
 
         int before = session.Window.Count;
@@ -272,30 +270,13 @@ internal sealed class SessionTable
     }
 
     /// <summary>Place of the first session whose id is not smaller.</summary>
-    private int PlaceOf(long id)
-    {
-        int low = 0;
-        int high = sessions.Count;
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            if (sessions[middle].Id < id)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-            }
-        }
-
-        return low;
-    }
+    private int PlaceOf(long id) =>
+        Bisection.First(0, sessions.Count, (sessions, id), static (at, s) => s.sessions[at].Id >= s.id);
 
     private void Insert(Session session)
     {
         sessions.Insert(PlaceOf(session.Id), session);
-        LinkNewest(session);
+        byLastUse.AddLast(session.Place);
     }
 
     private void End(Session session)
@@ -303,52 +284,16 @@ internal sealed class SessionTable
         outcomes -= session.Window.Count;
         sessions.RemoveAt(PlaceOf(session.Id));
         owners = owners.Remove(session.Id);
-        Unlink(session);
+        byLastUse.Remove(session.Place);
     }
 
     private void Use(Session session, long clusterTime)
     {
         session.LastUsed = clusterTime;
-        if (newest != session)
+        if (byLastUse.Last != session.Place)
         {
-            Unlink(session);
-            LinkNewest(session);
+            byLastUse.Remove(session.Place);
+            byLastUse.AddLast(session.Place);
         }
-    }
-
-    private void LinkNewest(Session session)
-    {
-        session.Older = newest;
-        session.Newer = null;
-        if (newest is not null)
-        {
-            newest.Newer = session;
-        }
-
-        newest = session;
-        oldest ??= session;
-    }
-
-    private void Unlink(Session session)
-    {
-        if (session.Older is null)
-        {
-            oldest = session.Newer;
-        }
-        else
-        {
-            session.Older.Newer = session.Newer;
-        }
-
-        if (session.Newer is null)
-        {
-            newest = session.Older;
-        }
-        else
-        {
-            session.Newer.Older = session.Older;
-        }
-
-        session.Older = session.Newer = null;
     }
 }

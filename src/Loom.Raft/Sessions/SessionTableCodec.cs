@@ -17,12 +17,12 @@ internal static class SessionTableCodec
     private const int SessionBytes = (6 * 8) + 4;
     private const int OutcomeBytes = (3 * 4) + (2 * 8);
 
-    public static byte[] Encode(Session? oldest, int sessions, int outcomes)
+    public static byte[] Encode(LinkedList<Session> sessions, int outcomes)
     {
-        WireWriter writer = new(HeaderBytes + (sessions * SessionBytes) + (outcomes * OutcomeBytes));
+        WireWriter writer = new(HeaderBytes + (sessions.Count * SessionBytes) + (outcomes * OutcomeBytes));
         writer.Byte(Version);
-        writer.Int32(sessions);
-        for (Session? session = oldest; session is not null; session = session.Newer)
+        writer.Int32(sessions.Count);
+        foreach (Session session in sessions)
         {
             Encode(session, writer);
         }

@@ -21,22 +21,12 @@ internal sealed class SnapshotPace(long bytesPerSecond, Func<bool> isBusy)
 
     private readonly object gate = new();
     private readonly long limit = bytesPerSecond;
-    private long rate = bytesPerSecond;
     private long paidUntil = long.MinValue / 2;
     private long windowEnd = long.MinValue / 2;
     private bool wasBusy;
 
     /// <summary>Bytes per second now.</summary>
-    public long Rate
-    {
-        get
-        {
-            lock (gate)
-            {
-                return rate;
-            }
-        }
-    }
+    public long Rate { get; private set; } = bytesPerSecond;
 
     /// <summary>These bytes were sent: how long (ns) to wait before the next.</summary>
     public long Spend(long now, long bytes)
@@ -49,14 +39,14 @@ internal sealed class SnapshotPace(long bytesPerSecond, Func<bool> isBusy)
             {
                 Adapt(now);
             }
-            paidUntil = Math.Max(paidUntil, now - Burst) + (long)((double)bytes * Second / rate);
+            paidUntil = Math.Max(paidUntil, now - Burst) + (long)((double)bytes * Second / Rate);
             return Math.Max(0, paidUntil - now);
         }
     }
 
     private void Adapt(long now)
     {
-        rate = wasBusy ? limit / BusyShare : Math.Min(limit, rate + limit / Step);
+        Rate = wasBusy ? limit / BusyShare : Math.Min(limit, Rate + limit / Step);
         wasBusy = false;
         windowEnd = now + Window;
     }

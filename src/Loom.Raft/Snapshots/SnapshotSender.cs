@@ -136,13 +136,12 @@ internal sealed class SnapshotSender(
             }
             if (closing)
             {
-                return new SnapshotRefusal(RefusalReason.Closing, 0, "the member is closing");
+                return new SnapshotRefusal(RefusalReason.Closing, "the member is closing");
             }
             if (before is { Sending: true })
             {
                 return new SnapshotRefusal(
                     RefusalReason.Busy,
-                    0,
                     "the last transfer to the same member has not ended yet"
                 );
             }
@@ -160,7 +159,6 @@ internal sealed class SnapshotSender(
             {
                 return new SnapshotRefusal(
                     RefusalReason.Busy,
-                    0,
                     $"it gives snapshots to {outbound.Count} members already"
                 );
             }
@@ -182,13 +180,12 @@ internal sealed class SnapshotSender(
         mine = null;
         if (kept?.Captured is not { } captured || captured.Manifest.Id != request.Resume)
         {
-            return new SnapshotRefusal(RefusalReason.Unknown, 0, "that snapshot is not kept here any more");
+            return new SnapshotRefusal(RefusalReason.Unknown, "that snapshot is not kept here any more");
         }
         if (!kept.ReturnTo(request.Position))
         {
             return new SnapshotRefusal(
                 RefusalReason.Unknown,
-                0,
                 $"chunk {request.Position.Chunks} of that snapshot was not sent like that from here"
             );
         }
@@ -204,7 +201,7 @@ internal sealed class SnapshotSender(
         mine.Captured ??= Capture();
         if (mine.Captured is not { } captured)
         {
-            return Refuse(connection, new SnapshotRefusal(RefusalReason.Failed, 0, "the state could not be captured"));
+            return Refuse(connection, new SnapshotRefusal(RefusalReason.Failed, "the state could not be captured"));
         }
         if (captured.Manifest.At.Index < request.MinIndex)
         {
@@ -212,7 +209,6 @@ internal sealed class SnapshotSender(
                 connection,
                 new SnapshotRefusal(
                     RefusalReason.TooOld,
-                    0,
                     $"its state stands at entry {captured.Manifest.At.Index}, entry {request.MinIndex} or later is needed"
                 )
             );
@@ -244,11 +240,7 @@ internal sealed class SnapshotSender(
             {
                 return Refuse(
                     connection,
-                    new SnapshotRefusal(
-                        RefusalReason.Expired,
-                        0,
-                        "the snapshot has been held for as long as one may be"
-                    )
+                    new SnapshotRefusal(RefusalReason.Expired, "the snapshot has been held for as long as one may be")
                 );
             }
             StateChunk? chunk;
@@ -267,7 +259,7 @@ internal sealed class SnapshotSender(
                 );
                 return Refuse(
                     connection,
-                    new SnapshotRefusal(RefusalReason.Failed, 0, $"reading its state failed: {e.Message}")
+                    new SnapshotRefusal(RefusalReason.Failed, $"reading its state failed: {e.Message}")
                 );
             }
             if (chunk is null)

@@ -69,7 +69,7 @@ internal static class TransferCodec
         long bytes = NotNegative(reader.Int64());
         string text = reader.Text();
         reader.End();
-        return new SnapshotRefusal(reason, bytes, text);
+        return new SnapshotRefusal(reason, text, bytes);
     }
 
     public static void Encode(WireWriter writer, SnapshotOffer offer)

@@ -8,10 +8,10 @@ internal sealed record SnapshotRequest(long MinIndex, ulong Resume, TransferPosi
 
 /// <summary>The source gives nothing, or nothing more.</summary>
 /// <param name="Reason">Why.</param>
+/// <param name="Text">In words, for the log.</param>
 /// <param name="Bytes">With <see cref="RefusalReason.Fetching"/>: how much of its own snapshot the source has, so that
 /// who waits for it sees it come on.</param>
-/// <param name="Text">In words, for the log.</param>
-internal sealed record SnapshotRefusal(RefusalReason Reason, long Bytes, string Text);
+internal sealed record SnapshotRefusal(RefusalReason Reason, string Text, long Bytes = 0);
 
 /// <summary>Why a source refuses. Values are on the wire: never renumber.</summary>
 internal enum RefusalReason : byte

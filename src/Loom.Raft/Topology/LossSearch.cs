@@ -12,7 +12,6 @@ internal sealed class LossSearch
     private readonly CommitQuorum quorum;
     private readonly MemberId[][] halves;
     private readonly IReadOnlyList<Datacenter> datacenters;
-    private readonly long[] alive;
 
     /// <param name="configuration">The configuration, joint or not.</param>
     public LossSearch(Configuration configuration)
@@ -29,23 +28,10 @@ internal sealed class LossSearch
                 [.. configuration.Voters],
             ];
         datacenters = Datacenters.Of(configuration);
-        alive = new long[quorum.Count];
     }
 
     /// <summary>Whether the voters that are left elect and commit.</summary>
-    public bool Survives(IEnumerable<MemberId> lost)
-    {
-        Array.Fill(alive, 1);
-        foreach (MemberId id in lost)
-        {
-            if (quorum.PositionOf(id) is >= 0 and int position)
-            {
-                alive[position] = 0;
-            }
-        }
-
-        return quorum.Reached(alive) >= 1;
-    }
+    public bool Survives(IEnumerable<MemberId> lost) => quorum.IsReachedWithout(lost);
 
     /// <summary>A smallest set of further voters whose loss is fatal, sorted by id. Empty: too many are lost already.</summary>
     public MemberId[] FatalMembers(IReadOnlyCollection<MemberId> lost) =>

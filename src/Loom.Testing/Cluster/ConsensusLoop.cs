@@ -65,7 +65,7 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
     public ProposalResult Propose(
         SteppedMember member,
         ReadOnlyMemory<byte> payload,
-        ProposalPriority priority,
+        bool isReserved,
         ClientProposal? client = null
     )
     {
@@ -73,7 +73,7 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
         return Ask(
             member,
             call,
-            new ProposalRequested(new ProposalRequest(payload, Deadline, priority, call) { Client = client })
+            new ProposalRequested(new ProposalRequest(payload, Deadline, isReserved, call) { Client = client })
         );
     }
 
@@ -99,7 +99,7 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
             byte[] payload = CommandWriter.Encode(new LeaseExpireCommand(leader.Board.Status.Term, due));
 
             // An alarm may refuse it. Then the leases stay, as in a real cluster.
-            if (Propose(leader, payload, ProposalPriority.Reserved).Outcome.Code != 0)
+            if (Propose(leader, payload, isReserved: true).Outcome.Code != 0)
             {
                 break;
             }

@@ -47,23 +47,21 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
     )
     {
         ReadOnlyMemory<byte> payload = body.Payload;
-        ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
 
         // A renewal never leaves its thread: the next one would queue behind it, while the clock moves on.
         if (CommandWriter.KindOf(payload.Span) == CommandKind.LeaseRenew)
         {
-            return new(Call(() => loop.Propose(member, payload, priority), cancellationToken));
+            return new(Call(() => loop.Propose(member, payload, isReserved), cancellationToken));
         }
 
         return cancellationToken.IsCancellationRequested || TestTimer.KeepsThread()
-            ? new(Call(() => Write(payload, priority), cancellationToken))
-            : new(writes.Send(() => RunIfAlive(() => Write(payload, priority))));
+            ? new(Call(() => Write(payload, isReserved), cancellationToken))
+            : new(writes.Send(() => RunIfAlive(() => Write(payload, isReserved))));
     }
 
     public ValueTask<ProposalResult> ProposeAsync(ProposalBody body, bool isReserved, ClientProposal client)
     {
-        ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
-        return CallAsync(() => loop.Propose(member, body.Payload, priority, client), CancellationToken.None);
+        return CallAsync(() => loop.Propose(member, body.Payload, isReserved, client), CancellationToken.None);
     }
 
     public Raft.Sessions.SessionOwner? OwnerOf(long session) => member.Sessions.OwnerOf(session);
@@ -110,20 +108,20 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
         return ValueTask.CompletedTask;
     }
 
-    private ProposalResult Write(ReadOnlyMemory<byte> payload, ProposalPriority priority)
+    private ProposalResult Write(ReadOnlyMemory<byte> payload, bool isReserved)
     {
         if (!CutsDuringNextWrite)
         {
-            return loop.Propose(member, payload, priority);
+            return loop.Propose(member, payload, isReserved);
         }
 
         // The first write of a member waits for its session, and would never leave. This entry opens one, and does nothing.
-        _ = loop.Propose(member, CommandWriter.Encode(new LeaseExpireCommand(0, [])), ProposalPriority.Reserved);
+        _ = loop.Propose(member, CommandWriter.Encode(new LeaseExpireCommand(0, [])), isReserved: true);
         CutsDuringNextWrite = false;
         loop.Network.Deaf = member.Id;
         try
         {
-            return loop.Propose(member, payload, priority);
+            return loop.Propose(member, payload, isReserved);
         }
         finally
         {

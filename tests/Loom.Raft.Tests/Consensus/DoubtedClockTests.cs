@@ -32,18 +32,18 @@ internal sealed class DoubtedClockTests
         Array.ForEach(nodes, node => node.Step(now, new ReadLeaseWanted(true), flying.Enqueue));
         Assert.That(HoldersAfter(6000), Is.EqualTo([true, true, true]));
 
-        nodes[0].Core.DoubtedClocks = [nodes[1].Id];
+        nodes[0].Core.Inputs.DoubtedClocks = [nodes[1].Id];
         Assert.That(HoldersAfter(200), Is.EqualTo([true, false, true]), "recalled before it ends");
         Assert.That(HoldersAfter(3000), Is.EqualTo([true, false, true]));
 
-        nodes[0].Core.DoubtedClocks = [nodes[1].Id, nodes[2].Id];
+        nodes[0].Core.Inputs.DoubtedClocks = [nodes[1].Id, nodes[2].Id];
         Assert.That(
             HoldersAfter(1000),
             Is.EqualTo([false, false, false]),
             "the leader's own needs a quorum's promises"
         );
 
-        nodes[0].Core.DoubtedClocks = [];
+        nodes[0].Core.Inputs.DoubtedClocks = [];
         Assert.That(HoldersAfter(1000), Is.EqualTo([true, true, true]));
     }
 

@@ -17,7 +17,7 @@ internal sealed class HeardMembersTests
     {
         Configuration before = Clusters.Of(3, 1, PlacementGoal.Majority, ["a", "b", "c", "a"]);
         nodes = [.. before.Members.Select(m => new CoreNode(m.Id, before, OptionsOf, now))];
-        nodes[1].Core.Hears = 0b1111;
+        nodes[1].Core.Inputs.Hears = 0b1111;
         Beat(times: 2);
         Assert.That(Believed(), Is.EqualTo(0b1111));
 
@@ -29,7 +29,7 @@ internal sealed class HeardMembersTests
         Settle();
         Assert.That(Believed(), Is.Zero);
 
-        nodes[1].Core.Hears = 0b111;
+        nodes[1].Core.Inputs.Hears = 0b111;
         Beat(times: 1);
         Assert.That(Believed(), Is.EqualTo(0b111));
     }

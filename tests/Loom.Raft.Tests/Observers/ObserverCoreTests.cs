@@ -99,7 +99,7 @@ internal sealed class ObserverCoreTests
         _ = pair.Commit(term: 1);
         pair.Step(pair.Snapshot(), pair.Commit(term: 2));
         ProposalBody late = new(TallyMachine.Payload(9).AsSpan()) { History = 0 };
-        pair.Step(new ProposalRequested(new(late, long.MaxValue, ProposalPriority.Normal, null)));
+        pair.Step(new ProposalRequested(new(late, long.MaxValue, isReserved: false, null)));
 
         Assert.That(pair.Sent, Is.Empty, "although the next state has the session");
         Assert.That(

@@ -20,7 +20,7 @@ public sealed class EnvelopeTests
     public void A_request_under_a_second_id_leaves_its_first_body_as_it_was()
     {
         ProposalBody body = new("abc"u8);
-        ProposalRequest request = new(body, 0, ProposalPriority.Normal, null);
+        ProposalRequest request = new(body, 0, isReserved: false, null);
 
         byte[] first = request.Seal(EntryKind.Command, new ProposalId(1, 2), 2);
         byte[] second = request.Seal(EntryKind.Command, new ProposalId(9, 1), 1);

@@ -17,34 +17,17 @@ public sealed class PendingProposalsTests
         }
 
         Assert.That(window.IsFull);
-        window.Settle(all[1], 2, true, default);
+        window.Settle(all[1], 2);
         Assert.That(window.Floor, Is.EqualTo(1));
         Assert.That(
             window.IsFull,
             "a hole above the floor is no place: the session would meet a sequence beyond its window"
         );
-        window.Settle(all[0], 1, true, default);
+        window.Settle(all[0], 1);
         Assert.That(window.Floor, Is.EqualTo(3));
         Assert.That(window.Find(2), Is.Null);
         Assert.That(window.Find(3), Is.SameAs(all[2]));
         Assert.That(window.Find(7), Is.Null, "another number of the same slot");
-    }
-
-    [Test]
-    public void The_last_settled_ones_are_remembered_under_their_id()
-    {
-        PendingProposals window = new(2);
-        for (int i = 1; i <= 3; i++)
-        {
-            Pending one = New();
-            one.Id = new ProposalId(9, window.Add(one));
-            window.Settle(one, i, true, new ProposalResult(i * 10, default, null, false));
-        }
-
-        Assert.That(window.FindSettled(new ProposalId(9, 3))?.Result.Index, Is.EqualTo(30));
-        Assert.That(window.FindSettled(new ProposalId(9, 2))?.Result.Index, Is.EqualTo(20));
-        Assert.That(window.FindSettled(new ProposalId(9, 1)), Is.Null);
-        Assert.That(window.FindSettled(new ProposalId(8, 3)), Is.Null, "another session");
     }
 
     [Test]

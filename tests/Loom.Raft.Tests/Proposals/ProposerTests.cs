@@ -68,9 +68,9 @@ public sealed class ProposerTests
         proposer.Abandon(abandoned);
         Assert.That(done.Single().Known, Is.EqualTo(WriteOutcome.Unknown));
 
-        Refused(14, items[0], ApplyVerdict.SessionExpired);
+        Refused(14, items[0], SessionVerdict.SessionExpired);
         Assert.That(proposer.Session, Is.Zero);
-        Refused(15, items[1], ApplyVerdict.SessionExpired);
+        Refused(15, items[1], SessionVerdict.SessionExpired);
         Pump();
         ProposalItem opening = Items().Single();
         Applied(16, opening);
@@ -95,7 +95,7 @@ public sealed class ProposerTests
         Submit(1);
         Pump();
         ProposalItem old = Items().Single();
-        Refused(14, old, ApplyVerdict.SessionExpired);
+        Refused(14, old, SessionVerdict.SessionExpired);
         Pump();
         Applied(16, Items().Single());
         Pump();
@@ -381,9 +381,9 @@ public sealed class ProposerTests
     private void Receipt(ProposalItem item, long index, long term) =>
         proposer.OnReceipt(0, new ProposalResponse(item.Tag, ProposalRefusal.None, index, term));
 
-    private void Applied(long index, ProposalItem item) => Refused(index, item, ApplyVerdict.Applied);
+    private void Applied(long index, ProposalItem item) => Refused(index, item, SessionVerdict.Apply);
 
-    private void Refused(long index, ProposalItem item, ApplyVerdict verdict) =>
+    private void Refused(long index, ProposalItem item, SessionVerdict verdict) =>
         proposer.OnOutcome(
             new LocalOutcome(index, 1, item.Kind, Envelope.ReadHeader(item.Body.Span).Id, verdict, default, null)
         );

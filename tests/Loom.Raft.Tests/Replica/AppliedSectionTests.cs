@@ -14,7 +14,7 @@ internal sealed class AppliedSectionTests
         byte[] bytes = AppliedSection.Encode((UInt128)7 << 100, 99, sessions);
         SessionTable read = new();
         Assert.That(AppliedSection.Decode(bytes, read), Is.EqualTo(((UInt128)7 << 100, 99L)));
-        Assert.That(read.Hash(), Is.EqualTo(sessions.Hash()));
+        Assert.That(read.Serialize(), Is.EqualTo(sessions.Serialize()));
         Assert.That(
             read.Decide(12, 60, new ProposalId(10, 1), 1).Verdict,
             Is.EqualTo(SessionVerdict.Repeat),

@@ -30,7 +30,7 @@ public sealed class ApplierTests
         Assert.That(machine.Seen, Is.EqualTo(new long[] { 10, 20 }));
         Assert.That(
             batch.Local.Select(o => o.Verdict),
-            Is.EqualTo(new[] { ApplyVerdict.Applied, ApplyVerdict.Applied, ApplyVerdict.Deduplicated })
+            Is.EqualTo(new[] { SessionVerdict.Apply, SessionVerdict.Apply, SessionVerdict.Repeat })
         );
         Assert.That(batch.Local[2].Outcome, Is.EqualTo(batch.Local[0].Outcome));
         Assert.That(batch.Local.Select(o => o.Result), Is.EqualTo(new object?[] { "answer 10", null, null }));
@@ -55,10 +55,10 @@ public sealed class ApplierTests
             Is.EqualTo(
                 new[]
                 {
-                    ApplyVerdict.Applied,
-                    ApplyVerdict.StaleSequence,
-                    ApplyVerdict.SessionExpired,
-                    ApplyVerdict.BeyondWindow,
+                    SessionVerdict.Apply,
+                    SessionVerdict.StaleSequence,
+                    SessionVerdict.SessionExpired,
+                    SessionVerdict.BeyondWindow,
                 }
             )
         );

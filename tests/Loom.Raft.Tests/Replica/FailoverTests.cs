@@ -228,7 +228,7 @@ public sealed class FailoverTests
         long term = Term;
         cluster.Run(120_000);
         Assert.That(Term, Is.EqualTo(term));
-        Assert.That(cluster.Nodes[1].Replica.Core.MeasuredTimeout / Millisecond, Is.InRange(250, 400));
+        Assert.That(cluster.Nodes[1].Replica.Core.Inputs.MeasuredTimeout / Millisecond, Is.InRange(250, 400));
     }
 
     [Test]

@@ -252,7 +252,7 @@ internal sealed class ReplicaCluster
     {
         foreach (ReplicaNode node in Nodes)
         {
-            node.Replica.Core.Hears = Nodes
+            node.Replica.Core.Inputs.Hears = Nodes
                 .Where(other => other.Alive && !cut.Contains((node.Number, other.Number)))
                 .Aggregate(0UL, (heard, other) => heard | (1UL << other.Number));
         }

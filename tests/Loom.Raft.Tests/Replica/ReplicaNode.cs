@@ -115,16 +115,12 @@ internal sealed class ReplicaNode
     public Action<int, long>? ReadDone { get; set; }
 
     /// <summary>Proposes a number.</summary>
-    public ProposalRequest Propose(
-        long number,
-        long milliseconds = 30_000,
-        ProposalPriority priority = ProposalPriority.Normal
-    )
+    public ProposalRequest Propose(long number, long milliseconds = 30_000, bool isReserved = false)
     {
         ProposalRequest request = new(
             TallyMachine.Payload(number),
             cluster.Now + (milliseconds * ReplicaCluster.Millisecond),
-            priority,
+            isReserved,
             number
         );
         Handle(new ProposalRequested(request));
@@ -397,7 +393,7 @@ internal sealed class ReplicaNode
         }
         catch (Exception error) when (error is not AssertionException)
         {
-            return new ApplyFailed(error);
+            return new HostFailed(error);
         }
     }
 }

@@ -88,7 +88,7 @@ public sealed class SessionTableModelTests
                     {
                         SessionTable restored = new(Sessions, Outcomes);
                         restored.Deserialize(oneByOne.Serialize());
-                        if (restored.Hash() != oneByOne.Hash())
+                        if (!restored.Serialize().SequenceEqual(oneByOne.Serialize()))
                         {
                             return false;
                         }
@@ -99,7 +99,7 @@ public sealed class SessionTableModelTests
 
                 Settle(batched, pending);
                 return oneByOne.Serialize().AsSpan().SequenceEqual(batched.Serialize())
-                    && oneByOne.Hash() == batched.Hash();
+                    && oneByOne.Serialize().SequenceEqual(batched.Serialize());
             },
             iter: 400
         );

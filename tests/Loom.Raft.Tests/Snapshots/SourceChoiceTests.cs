@@ -134,5 +134,5 @@ public sealed class SourceChoiceTests
     private static SourceCandidate Far(ulong id, double rtt = 1, bool leader = false) =>
         new(new MemberId(id), false, leader, true, rtt);
 
-    private static SnapshotRefusal Refusal(RefusalReason reason, long bytes = 0) => new(reason, bytes, "");
+    private static SnapshotRefusal Refusal(RefusalReason reason, long bytes = 0) => new(reason, "", bytes);
 }

@@ -23,7 +23,7 @@ public sealed class TransferCodecTests
                     );
                     Assert.That((request.MinIndex, request.Resume), Is.EqualTo((number, id)));
                     Assert.That(request.Position.IsSame(position));
-                    SnapshotRefusal refusal = new((RefusalReason)reason, number, "why");
+                    SnapshotRefusal refusal = new((RefusalReason)reason, "why", number);
                     Assert.That(
                         TransferCodec.DecodeRefusal(Encoded(w => TransferCodec.Encode(w, refusal))),
                         Is.EqualTo(refusal)
@@ -82,7 +82,7 @@ public sealed class TransferCodecTests
     [Test]
     public void A_long_reason_is_cut_before_it_is_sent()
     {
-        SnapshotRefusal refusal = new(RefusalReason.Failed, 0, new string('ü', 5000));
+        SnapshotRefusal refusal = new(RefusalReason.Failed, new string('ü', 5000));
         Assert.That(
             TransferCodec.DecodeRefusal(Encoded(w => TransferCodec.Encode(w, refusal))).Text,
             Has.Length.EqualTo(1000)

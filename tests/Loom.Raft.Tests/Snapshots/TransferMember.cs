@@ -93,8 +93,8 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
     }
 
     public SnapshotRefusal? Refuse(long minIndex) =>
-        SaysFetching ? new SnapshotRefusal(RefusalReason.Fetching, Fetcher.Progress?.Bytes ?? 0, "it fetches, too")
-        : State is null ? new SnapshotRefusal(RefusalReason.TooOld, 0, "it has nothing")
+        SaysFetching ? new SnapshotRefusal(RefusalReason.Fetching, "it fetches, too", Fetcher.Progress?.Bytes ?? 0)
+        : State is null ? new SnapshotRefusal(RefusalReason.TooOld, "it has nothing")
         : null;
 
     public void Capture(Action<CapturedSnapshot?> captured)

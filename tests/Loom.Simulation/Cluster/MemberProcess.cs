@@ -655,7 +655,7 @@ internal sealed class MemberProcess
         }
         catch (Exception error) when (error is not (SimulationFailure or SimulatedCrashException))
         {
-            Post(new ApplyFailed(error));
+            Post(new HostFailed(error));
             return;
         }
 

@@ -56,7 +56,7 @@ internal sealed class WrongDetector(SimMember member, MemberProcess process, Sim
         RaftCore core = process.Core;
         if (Kind == DetectorKind.Wrong)
         {
-            core.MeasuredTimeout = random.Between(0, cluster.Swarm.ElectionTimeout);
+            core.Inputs.MeasuredTimeout = random.Between(0, cluster.Swarm.ElectionTimeout);
         }
 
         foreach (SimMember peer in cluster.Members)

@@ -49,13 +49,7 @@ internal static class JointConsensus
     /// With all of its members alive. A cluster without voters, or one whose goal its voters cannot meet, would never
     /// decide anything again, not even to go back.
     /// </summary>
-    public static bool CanCommit(Configuration configuration)
-    {
-        CommitQuorum quorum = new(configuration);
-        long[] alive = new long[quorum.Count];
-        Array.Fill(alive, 1);
-        return quorum.Reached(alive) >= 1;
-    }
+    public static bool CanCommit(Configuration configuration) => new CommitQuorum(configuration).IsReachedWithout([]);
 
     /// <summary>E13: the goal changes only while the voters stay.</summary>
     private static bool MayHaveGoal(Configuration current, Configuration wanted) =>

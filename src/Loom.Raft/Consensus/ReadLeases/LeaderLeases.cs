@@ -67,7 +67,7 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     /// <summary>A request that is not granted gets no response. The member asks again at the next heartbeat.</summary>
     public void OnRequest(Message m, Progress member)
     {
-        if (state.DoubtedClocks.Contains(m.From))
+        if (state.Inputs.DoubtedClocks.Contains(m.From))
         {
             return;
         }
@@ -142,7 +142,7 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     {
         foreach (GrantedLease lease in granted)
         {
-            if (lease.IsRecalled || state.DoubtedClocks.Contains(lease.Holder))
+            if (lease.IsRecalled || state.Inputs.DoubtedClocks.Contains(lease.Holder))
             {
                 Recall(lease);
             }

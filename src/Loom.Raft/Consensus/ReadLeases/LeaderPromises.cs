@@ -108,7 +108,7 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
         age = Diagnostics.Mutations.On("G2-promise-counts-from-response") ? Math.Min(age, 0) : age;
 #endif
         // A fast clock ends its promise early (G8).
-        if (quorum is not null && round >= firstRound && age >= 0 && !state.DoubtedClocks.Contains(from))
+        if (quorum is not null && round >= firstRound && age >= 0 && !state.Inputs.DoubtedClocks.Contains(from))
         {
 #if LOOM_MUTATIONS
             if (Diagnostics.Mutations.On("G2-promise-of-another-length"))
