@@ -4,7 +4,10 @@ using Loom.Testing.Disk;
 
 namespace Loom.Testing.Cluster;
 
-/// <summary>What outlives a crash of a member: the shipped log, on the simulator's disk.</summary>
+/// <summary>
+/// What outlives a crash of a member: the shipped log, in memory. A member writes and flushes each batch in one step, and
+/// dies only between steps. So a power loss finds no entry, vote or commit hint in these files that it could take.
+/// </summary>
 internal sealed class MemberDisk(Member member, Configuration initial)
 {
     public const ulong ClusterId = 0x7E57;
@@ -20,7 +23,7 @@ internal sealed class MemberDisk(Member member, Configuration initial)
     };
 
     // The log is never cut: a member that was away finds all that it lacks, and needs no snapshot.
-    private readonly SimulatedDisk disk = new(member.Id.Value) { CapacityBytes = 1L << 30 };
+    private readonly MemoryFileSystem disk = new(capacityBytes: 1L << 30);
 
     public Member Member => member;
 
@@ -34,8 +37,6 @@ internal sealed class MemberDisk(Member member, Configuration initial)
             ? LogDirectory.Create(disk, Directory, identity, initial, Starts, Sizes)
             : LogDirectory.Open(disk, Directory, identity, Starts, Sizes);
     }
-
-    public void PowerCut() => disk.PowerCut();
 
     public static IOException Full(Exception cause) =>
         new("A store in memory keeps 1 GiB of writes at most. Write less, or test with a store on a disk", cause);

@@ -131,7 +131,6 @@ internal sealed class SteppedMember
     {
         IsDead = true;
         inbox.Clear();
-        Disk.PowerCut();
         Board.Publish(Board.Status with { Role = NodeRole.Stopped }, Board.Configuration);
     }
 

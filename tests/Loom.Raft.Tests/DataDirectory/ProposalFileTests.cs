@@ -1,6 +1,6 @@
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
-using Loom.Testing.Disk;
+using Loom.Simulation.Disk;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.DataDirectory;

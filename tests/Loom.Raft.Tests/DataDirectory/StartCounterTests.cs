@@ -1,7 +1,7 @@
 using Loom.Platform;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
-using Loom.Testing.Disk;
+using Loom.Simulation.Disk;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.DataDirectory;

@@ -3,8 +3,8 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
+using Loom.Simulation.Disk;
 using Loom.Simulation.LogLevel;
-using Loom.Testing.Disk;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -1,6 +1,6 @@
 using Loom.Raft.Log;
 using Loom.Raft.Platform;
-using Loom.Testing.Disk;
+using Loom.Simulation.Disk;
 using Loom.TestSupport;
 using NUnit.Framework;
 

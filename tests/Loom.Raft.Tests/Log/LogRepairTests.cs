@@ -1,7 +1,7 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
-using Loom.Testing.Disk;
+using Loom.Simulation.Disk;
 using Loom.TestSupport;
 using NUnit.Framework;
 

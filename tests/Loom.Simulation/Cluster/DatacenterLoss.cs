@@ -1,6 +1,6 @@
 using Loom.Raft.Log;
+using Loom.Simulation.Disk;
 using Loom.Simulation.Engine;
-using Loom.Testing.Disk;
 
 namespace Loom.Simulation.Cluster;
 

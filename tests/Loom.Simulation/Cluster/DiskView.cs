@@ -1,5 +1,5 @@
 using Loom.Raft.Platform;
-using Loom.Testing.Disk;
+using Loom.Simulation.Disk;
 
 namespace Loom.Simulation.Cluster;
 

@@ -5,9 +5,9 @@ using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
+using Loom.Simulation.Disk;
 using Loom.Simulation.Engine;
 using Loom.Simulation.Observers;
-using Loom.Testing.Disk;
 
 namespace Loom.Simulation.Cluster;
 

@@ -2,8 +2,8 @@ using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
+using Loom.Simulation.Disk;
 using Loom.Simulation.Engine;
-using Loom.Testing.Disk;
 
 namespace Loom.Simulation.Cluster;
 

@@ -8,9 +8,9 @@ using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Transport;
 using Loom.Simulation.Checkers;
+using Loom.Simulation.Disk;
 using Loom.Simulation.Engine;
 using Loom.Store;
-using Loom.Testing.Disk;
 
 namespace Loom.Simulation.Cluster;
 

@@ -3,7 +3,7 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
-using Loom.Testing.Disk;
+using Loom.Simulation.Disk;
 
 namespace Loom.Simulation.LogLevel;
 

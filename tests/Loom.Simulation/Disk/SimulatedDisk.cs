@@ -1,6 +1,6 @@
 using Loom.Raft.Platform;
 
-namespace Loom.Testing.Disk;
+namespace Loom.Simulation.Disk;
 
 /// <summary>What the disk was asked to do; the argument of <see cref="SimulatedDisk.Fault"/>.</summary>
 internal enum DiskOperation
@@ -66,9 +66,6 @@ internal sealed class SimulatedDisk : IFileSystem
 
     /// <summary>Bytes that all files together may hold; a write or extension beyond it fails as ENOSPC does.</summary>
     public long CapacityBytes { get; set; } = long.MaxValue;
-
-    /// <summary>Nothing is ever torn or lost but whole blocks, when false: for tests that need it tame.</summary>
-    public bool TearsBlocks { get; set; } = true;
 
     public long Operations { get; private set; }
 
@@ -142,7 +139,7 @@ internal sealed class SimulatedDisk : IFileSystem
     /// </summary>
     public SimulatedDisk Clone(ulong seed)
     {
-        SimulatedDisk copy = new(seed) { TearsBlocks = TearsBlocks, CapacityBytes = CapacityBytes };
+        SimulatedDisk copy = new(seed) { CapacityBytes = CapacityBytes };
         SortedDictionary<int, Inode> copies = [];
         Inode Copied(Inode inode)
         {
@@ -369,7 +366,7 @@ internal sealed class SimulatedDisk : IFileSystem
             {
                 case 0 or 1:
                     break;
-                case 2 when TearsBlocks:
+                case 2:
                     Tear(now, old);
                     break;
                 default:

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Loom.Testing.Disk;
+namespace Loom.Simulation.Disk;
 
 /// <summary>
 /// A file of the <see cref="SimulatedDisk"/>: what a reader sees, and what a power loss may bring back. A block that was
