@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Text.Json;
 using Loom.AspNetCore.Etcd.Translation;
 
 namespace Loom.AspNetCore.Etcd.Gateway;
@@ -11,6 +12,9 @@ internal sealed class JsonBodyException(Grpc.Core.StatusCode code, string messag
 
     /// <summary>The body is within its limits, but other requests take the memory for it.</summary>
     public bool IsBusy { get; init; }
+
+    public static JsonBodyException Malformed(string why) =>
+        new(Grpc.Core.StatusCode.InvalidArgument, $"malformed request: {why}");
 }
 
 /// <summary>
@@ -20,18 +24,18 @@ internal sealed class JsonBodyException(Grpc.Core.StatusCode code, string messag
 /// </summary>
 internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan timeout)
 {
-    private readonly JsonScanner scanner = new();
+    private JsonScanner scanner = new();
     private ArrayBufferWriter<byte> value = new();
     private bool isFirst = true;
     private long held;
 
     /// <summary>The next value's bytes, valid until the next call; null: the body has ended.</summary>
-    /// <exception cref="JsonBodyException">It is not JSON, too large, or too slow, or there is no room for it
+    /// <exception cref="JsonBodyException">It is cut short, too deep, too large, or too slow, or there is no room for it
     /// now.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken cancellationToken)
     {
         Release();
-        scanner.Reset();
+        scanner = new JsonScanner();
         using CancellationTokenSource slow = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         bool isArmed = false;
         while (true)
@@ -61,16 +65,9 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
                 return value.WrittenMemory;
             }
 
-            if (read.IsCompleted && value.WrittenCount == 0)
-            {
-                return null;
-            }
-
             if (read.IsCompleted)
             {
-                return scanner.MayEnd
-                    ? value.WrittenMemory
-                    : throw new JsonBodyException(Grpc.Core.StatusCode.InvalidArgument, "unexpected EOF");
+                return value.WrittenCount == 0 ? null : throw JsonBodyException.Malformed("unexpected EOF");
             }
         }
     }
@@ -96,6 +93,7 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
+            RefuseIfMalformed();
             throw new JsonBodyException(
                 Grpc.Core.StatusCode.DeadlineExceeded,
                 $"the request's body did not arrive within {timeout.TotalSeconds} s"
@@ -115,7 +113,7 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
         {
             ReadOnlySpan<byte> bytes = segment.Span;
             int begin = value.WrittenCount == 0 ? bytes.Length - bytes.TrimStart(" \t\r\n"u8).Length : 0;
-            int length = Scan(bytes[begin..]);
+            int length = scanner.Take(bytes[begin..]);
             RequireRoom(value.WrittenCount + length);
             value.Write(bytes.Slice(begin, length));
             position += begin + length;
@@ -139,6 +137,7 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
             : null;
         if (trouble is not null || !budget.TryGrow(ref held, bytes, scanner.Values))
         {
+            RefuseIfMalformed();
             throw new JsonBodyException(Grpc.Core.StatusCode.ResourceExhausted, trouble ?? EtcdError.TooManyRequests)
             {
                 IsBusy = trouble is null,
@@ -146,22 +145,18 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
         }
     }
 
-    /// <summary>How many of these bytes belong to the value.</summary>
-    private int Scan(ReadOnlySpan<byte> bytes)
+    /// <summary>A malformed value may never end, and so meet a bound. Its sender must not be told to try again.</summary>
+    private void RefuseIfMalformed()
     {
-        for (int i = 0; i < bytes.Length; i++)
+        JsonReaderState start = new(new JsonReaderOptions { MaxDepth = JsonScanner.MaxDepth });
+        Utf8JsonReader reader = new(value.WrittenSpan, isFinalBlock: false, start);
+        try
         {
-            if (!scanner.Take(bytes[i]))
-            {
-                throw new JsonBodyException(Grpc.Core.StatusCode.InvalidArgument, scanner.Error!);
-            }
-
-            if (scanner.IsDone)
-            {
-                return scanner.EndedBefore ? i : i + 1;
-            }
+            while (reader.Read()) { }
         }
-
-        return bytes.Length;
+        catch (JsonException exception)
+        {
+            throw JsonBodyException.Malformed(exception.Message);
+        }
     }
 }

@@ -1,18 +1,17 @@
 using System.Collections;
 using System.Globalization;
+using System.Numerics;
 using System.Runtime.InteropServices;
-using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using Grpc.Core;
 
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// JSON as a message, as grpc-gateway v1 reads it: names as in the proto files or in camel case, integers as numbers or
-/// strings, enums by name or number, null is absence, unknown names are skipped. What does not fit is refused in the
-/// words of etcd's gateway, which are those of Go's decoder.
+/// strings, enums by name or number, null is absence, unknown names are skipped. What does not fit is refused with
+/// the code of etcd's gateway, but in other words.
 /// </summary>
 internal static class JsonRequest
 {
@@ -26,11 +25,15 @@ internal static class JsonRequest
             using JsonDocument document = JsonDocument.Parse(json, Options);
             return ReadMessage(document.RootElement, type);
         }
-        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
+        catch (JsonException exception)
+        {
+            throw JsonBodyException.Malformed(exception.Message);
+        }
+        catch (InvalidOperationException)
         {
             // Text that is no Unicode: Go puts replacement characters there, and then means another key than the client
             // did.
-            throw Bad("invalid UTF-8 in a JSON string");
+            throw JsonBodyException.Malformed("invalid UTF-8 in a JSON string");
         }
     }
 
@@ -44,7 +47,11 @@ internal static class JsonRequest
             return message;
         }
 
-        Require(json, JsonValueKind.Object, "map[string]json.RawMessage");
+        if (json.ValueKind != JsonValueKind.Object)
+        {
+            throw Mismatch(type, "an object");
+        }
+
         foreach (JsonProperty property in json.EnumerateObject())
         {
             FieldDescriptor? field = Find(type, property.Name);
@@ -68,7 +75,11 @@ internal static class JsonRequest
             return;
         }
 
-        Require(json, JsonValueKind.Array, "[]json.RawMessage");
+        if (json.ValueKind != JsonValueKind.Array)
+        {
+            throw Mismatch(field, "an array");
+        }
+
         IList list = (IList)field.Accessor.GetValue(message);
         foreach (JsonElement element in json.EnumerateArray())
         {
@@ -76,69 +87,32 @@ internal static class JsonRequest
         }
     }
 
-    private static object ReadValue(JsonElement json, FieldDescriptor field)
-    {
-        switch (field.FieldType)
+    private static object ReadValue(JsonElement json, FieldDescriptor field) =>
+        (field.FieldType, json.ValueKind) switch
         {
-            case FieldType.Message:
-                return ReadMessage(json, field.MessageType);
-            case FieldType.Enum:
-                return ReadEnum(json, field.EnumType);
-            case FieldType.Bytes:
-                Require(json, JsonValueKind.String, "[]uint8");
-                return ReadBytes(json);
-            case FieldType.String:
-                Require(json, JsonValueKind.String, "string");
-                return json.GetString()!;
-            case FieldType.Bool:
-                return json.ValueKind is JsonValueKind.True or JsonValueKind.False
-                    ? json.GetBoolean()
-                    : throw Mismatch(json, "bool");
-            case FieldType.Int64:
-                return long.TryParse(
-                    Digits(json, "int64"),
-                    NumberStyles.AllowLeadingSign,
-                    CultureInfo.InvariantCulture,
-                    out long signed
-                )
-                    ? signed
-                    : throw BadNumber(json, "int64");
-            case FieldType.UInt64:
-                return ulong.TryParse(
-                    Digits(json, "uint64"),
-                    NumberStyles.None,
-                    CultureInfo.InvariantCulture,
-                    out ulong unsigned
-                )
-                    ? unsigned
-                    : throw BadNumber(json, "uint64");
-            default:
-                throw Bad($"no request of etcd has a field of type {field.FieldType}");
-        }
+            (FieldType.Message, _) => ReadMessage(json, field.MessageType),
+            (FieldType.Enum, JsonValueKind.String) => field.EnumType.FindValueByName(json.GetString()!)?.Number
+                ?? throw Mismatch(field, $"a value of {field.EnumType.Name}"),
+            (FieldType.Enum, _) => ReadInteger<int>(json, field, NumberStyles.AllowLeadingSign),
+            (FieldType.Int64, _) => ReadInteger<long>(json, field, NumberStyles.AllowLeadingSign),
+            (FieldType.UInt64, _) => ReadInteger<ulong>(json, field, NumberStyles.None),
+            (FieldType.Bytes, JsonValueKind.String) => ReadBytes(json) ?? throw Mismatch(field, "base64 with padding"),
+            (FieldType.String, JsonValueKind.String) => json.GetString()!,
+            (FieldType.Bool, JsonValueKind.True or JsonValueKind.False) => json.GetBoolean(),
+            _ => throw Mismatch(field, $"of the type {field.FieldType}"),
+        };
+
+    private static T ReadInteger<T>(JsonElement json, FieldDescriptor field, NumberStyles style)
+        where T : struct, IBinaryInteger<T>
+    {
+        string? digits = json.ValueKind == JsonValueKind.String ? json.GetString() : json.GetRawText();
+        return T.TryParse(digits, style, CultureInfo.InvariantCulture, out T number)
+            ? number
+            : throw Mismatch(field, $"a whole number that fits {typeof(T).Name}");
     }
 
-    private static int ReadEnum(JsonElement json, EnumDescriptor type)
-    {
-        if (json.ValueKind != JsonValueKind.String)
-        {
-            return int.TryParse(
-                Digits(json, "int32"),
-                NumberStyles.AllowLeadingSign,
-                CultureInfo.InvariantCulture,
-                out int number
-            )
-                ? number
-                : throw BadNumber(json, "int32");
-        }
-
-        string name = json.GetString()!;
-        string goName = type.ContainingType is { } outer
-            ? $"{type.File.Package}.{outer.Name}_{type.Name}"
-            : type.FullName;
-        return type.FindValueByName(name)?.Number ?? throw Bad($"unknown value \"{name}\" for enum {goName}");
-    }
-
-    private static ByteString ReadBytes(JsonElement json)
+    /// <summary>Null: it is no base64.</summary>
+    private static ByteString? ReadBytes(JsonElement json)
     {
         // Where nothing is escaped and no space is in it, .NET's decoder takes what Go's takes.
         ReadOnlySpan<byte> raw = JsonMarshal.GetRawUtf8Value(json);
@@ -147,56 +121,14 @@ internal static class JsonRequest
             return UnsafeByteOperations.UnsafeWrap(bytes);
         }
 
+        // Both skip newlines. .NET's skips spaces and tabs as well, so it alone would take keys that etcd refuses.
         string text = json.GetString()!;
-        return GoBase64.FindFault(Encoding.UTF8.GetBytes(text)) is { } wrong
-            ? throw Bad(string.Create(CultureInfo.InvariantCulture, $"illegal base64 data at input byte {wrong}"))
-            : UnsafeByteOperations.UnsafeWrap(Convert.FromBase64String(text));
+        bytes = new byte[text.Length / 4 * 3];
+        return !text.AsSpan().ContainsAny(' ', '\t') && Convert.TryFromBase64String(text, bytes, out int length)
+            ? UnsafeByteOperations.UnsafeWrap(bytes.AsMemory(0, length))
+            : null;
     }
 
-    private static string Digits(JsonElement json, string goType) =>
-        json.ValueKind switch
-        {
-            JsonValueKind.Number => json.GetRawText(),
-            JsonValueKind.String => json.GetString()!,
-            _ => throw Mismatch(json, goType),
-        };
-
-    /// <summary>
-    /// A number in quotes is JSON once more to Go's decoder, which then complains of its first character.
-    /// </summary>
-    private static JsonBodyException BadNumber(JsonElement json, string goType)
-    {
-        string text = Digits(json, goType);
-        if (text.Length == 0)
-        {
-            return Bad("unexpected end of JSON input");
-        }
-
-        JsonScanner scanner = new();
-        string? error = text.All(next => scanner.Take(next < 0x80 ? (byte)next : (byte)'?')) ? null : scanner.Error;
-        return Bad(error ?? $"json: cannot unmarshal number {text} into Go value of type {goType}");
-    }
-
-    private static void Require(JsonElement json, JsonValueKind kind, string goType)
-    {
-        if (json.ValueKind != kind)
-        {
-            throw Mismatch(json, goType);
-        }
-    }
-
-    private static JsonBodyException Mismatch(JsonElement json, string goType)
-    {
-        string kind = json.ValueKind switch
-        {
-            JsonValueKind.Array => "array",
-            JsonValueKind.Object => "object",
-            JsonValueKind.String => "string",
-            JsonValueKind.Number => "number",
-            _ => "bool",
-        };
-        return Bad($"json: cannot unmarshal {kind} into Go value of type {goType}");
-    }
-
-    private static JsonBodyException Bad(string message) => new(StatusCode.InvalidArgument, message);
+    private static JsonBodyException Mismatch(IDescriptor what, string expected) =>
+        JsonBodyException.Malformed($"{what.Name} must be {expected}");
 }

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -7,9 +8,10 @@ namespace Loom.AspNetCore.Tests.Etcd.Gateway;
 /// Goal: the gateway answers as etcd's, byte for byte. Method: the requests of <see cref="GatewayScript"/> on a new,
 /// empty store; etcd's responses are recorded in Transcripts/gateway.txt, and where etcd is installed and there is time
 /// the record itself is checked against it. LOOM_RECORD=DIRECTORY writes a new one.
+/// Only the words for a malformed request may differ: its status and its code are compared.
 /// </summary>
 [TestFixture]
-internal sealed class GatewayTranscriptTests
+internal sealed partial class GatewayTranscriptTests
 {
     [Test]
     [Category(Tier.Slow)]
@@ -17,8 +19,8 @@ internal sealed class GatewayTranscriptTests
     {
         await using ServedNode node = await ServedNode.StartAsync();
         TranscriptTests.Compare(
-            await GatewayTranscript.RecordAsync(node.Endpoint, GatewayScript.Requests()),
-            TranscriptTests.Recorded("gateway")
+            OurWords().Replace(await GatewayTranscript.RecordAsync(node.Endpoint, GatewayScript.Requests()), "*"),
+            WordsOfGo().Replace(TranscriptTests.Recorded("gateway"), "*")
         );
     }
 
@@ -50,4 +52,12 @@ internal sealed class GatewayTranscriptTests
             await GatewayTranscript.RecordAsync(etcd.Endpoint, GatewayScript.WellFormed(), forAnyGateway: true)
         );
     }
+
+    [GeneratedRegex(@"(?<="")malformed request: (\\.|[^""\\])*")]
+    private static partial Regex OurWords();
+
+    [GeneratedRegex(
+        @"(?<="")(invalid character|unexpected EOF|unexpected end of JSON|json: cannot|illegal base64|unknown value)(\\.|[^""\\])*"
+    )]
+    private static partial Regex WordsOfGo();
 }

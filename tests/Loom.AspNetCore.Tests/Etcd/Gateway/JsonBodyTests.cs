@@ -18,16 +18,12 @@ internal sealed class JsonBodyTests
     [
         """{"a":[1,2.5e-3,{"b":null}],"c":"x\"\\\u00e9}{","d":true}""",
         "[]",
+        """["\\","]"]""",
         "{}",
-        "-0.1E+5",
-        "0",
-        "12",
         "\"\"",
         "null",
-        "false",
         "[[[]]]",
         """{"a":{"a":{"a":{}}}}""",
-        "1e9",
     ];
 
     [Test]
@@ -36,8 +32,7 @@ internal sealed class JsonBodyTests
         [Values("", " ", "\n\t")] string between
     )
     {
-        // Only a number needs something behind it: a space keeps it from the next one.
-        string text = string.Concat(Values.Select(value => value + " " + between));
+        string text = string.Concat(Values.Select(value => value + between));
         Assert.That(await ReadAllAsync(text, piece), Is.EqualTo(Values));
     }
 
@@ -45,32 +40,44 @@ internal sealed class JsonBodyTests
     public async Task Values_need_nothing_between_them()
     {
         Assert.That(
-            await ReadAllAsync("""{"a":1}{"b":2}[3]"x"5[4]null{}""", 3),
-            Is.EqualTo((string[])["""{"a":1}""", """{"b":2}""", "[3]", "\"x\"", "5", "[4]", "null", "{}"])
+            await ReadAllAsync("""{"a":1}{"b":2}[3]"x"[4]null{}""", 3),
+            Is.EqualTo((string[])["""{"a":1}""", """{"b":2}""", "[3]", "\"x\"", "[4]", "null", "{}"])
         );
     }
 
     [TestCase("{\"a\":1", "unexpected EOF")]
-    [TestCase("-", "unexpected EOF")]
-    [TestCase("1.", "unexpected EOF")]
     [TestCase("nul", "unexpected EOF")]
-    [TestCase("}", "invalid character '}' looking for beginning of value")]
-    [TestCase("\u0001", "invalid character '\\x01' looking for beginning of value")]
-    [TestCase("{\"a\":1]", "invalid character ']' after object key:value pair")]
-    [TestCase("[1}", "invalid character '}' after array element")]
-    [TestCase("01", "")]
-    public async Task What_is_wrong_is_said_as_Go_says_it(string text, string error)
+    [TestCase("-", "expected a JSON object")]
+    [TestCase("1.", "expected a JSON object")]
+    [TestCase("}", "expected a JSON object")]
+    [TestCase("\u0001", "expected a JSON object")]
+    public async Task What_cannot_be_a_request_is_refused(string text, string error)
     {
-        if (error.Length == 0)
-        {
-            Assert.That(await ReadAllAsync(text, 1), Is.EqualTo((string[])["0", "1"]), "two numbers");
-            return;
-        }
-
         JsonBodyException exception = (
             await Assert.ThrowsAsync<JsonBodyException>(async () => await ReadAllAsync(text, 1))
         )!;
-        Assert.That((exception.Code, exception.Message), Is.EqualTo((StatusCode.InvalidArgument, error)));
+        Assert.That(
+            (exception.Code, exception.Message),
+            Is.EqualTo((StatusCode.InvalidArgument, $"malformed request: {error}"))
+        );
+    }
+
+    [Test]
+    public async Task A_malformed_value_is_called_so_when_it_meets_a_bound([Values(0, 5000)] int more)
+    {
+        Pipe pipe = new();
+        JsonBody body = new(
+            pipe.Reader,
+            new RequestBudget(1000, 400, new MemoryBudget(long.MaxValue)),
+            TimeSpan.FromMilliseconds(50)
+        );
+        await pipe.Writer.WriteAsync("{a"u8.ToArray());
+        Task<ReadOnlyMemory<byte>?> reading = body.ReadAsync(CancellationToken.None).AsTask();
+        await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(new string('x', more)));
+        Assert.That(
+            (await Assert.ThrowsAsync<JsonBodyException>(async () => await reading))!.Code,
+            Is.EqualTo(StatusCode.InvalidArgument)
+        );
     }
 
     [Test]
@@ -82,7 +89,7 @@ internal sealed class JsonBodyTests
                 await ReadAllAsync(new string('[', 1_000_000), 4096)
             )
         )!;
-        Assert.That(exception.Message, Is.EqualTo("exceeded max depth"));
+        Assert.That(exception.Message, Is.EqualTo("malformed request: exceeded max depth"));
     }
 
     [Test]

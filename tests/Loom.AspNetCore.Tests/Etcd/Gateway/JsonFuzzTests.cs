@@ -10,9 +10,9 @@ using Loom.TestSupport;
 namespace Loom.AspNetCore.Tests.Etcd.Gateway;
 
 /// <summary>
-/// Goal: whatever a body holds, the gateway reads it or says what is wrong, and its scanner and .NET's parser are of
-/// one mind about what JSON is (what the one lets through, the other would meet). Method: valid requests with random
-/// damage, and texts put together from JSON's own tokens; each is checked by both.
+/// Goal: whatever a body holds, the gateway reads it or says what is wrong. Its scanner finds the end of all JSON that
+/// may be a request, and counts the values as .NET's parser does. Method: valid requests with random damage, and texts
+/// put together from JSON's own tokens; each is checked by both.
 /// </summary>
 [TestFixture]
 internal sealed class JsonFuzzTests
@@ -79,10 +79,21 @@ internal sealed class JsonFuzzTests
                         )
                     );
             (bool whole, ReadOnlyMemory<byte> value) = await FirstAsync(bytes, random.Next(1, bytes.Length + 1));
-            Assert.That(whole, Is.EqualTo(IsJson(bytes)), Show(bytes));
-            if (!value.IsEmpty)
+            if (
+                ValuesOf(bytes) is { } values
+                && bytes.AsSpan().TrimStart(" \t\r\n"u8)[0] is var first
+                && "{[\"n"u8.Contains(first)
+            )
             {
-                read += Reads(value, Methods[random.Next(Methods.Length)], bytes) ? 1 : 0;
+                JsonScanner scanner = new();
+                scanner.Take(value.Span);
+                Assert.That((whole, scanner.Values), Is.EqualTo((true, values)), Show(bytes));
+            }
+
+            if (!value.IsEmpty && Reads(value, Methods[random.Next(Methods.Length)], bytes))
+            {
+                Assert.That(ValuesOf(value.Span), Is.Not.Null, Show(bytes));
+                read++;
             }
         }
 
@@ -123,21 +134,29 @@ internal sealed class JsonFuzzTests
         }
     }
 
-    private static bool IsJson(byte[] bytes)
+    /// <summary>Null: it is not JSON.</summary>
+    private static int? ValuesOf(ReadOnlySpan<byte> bytes)
     {
         Utf8JsonReader reader = new(bytes, new JsonReaderOptions { MaxDepth = JsonScanner.MaxDepth });
+        int values = 0;
         try
         {
+            // Structure only: what a string means is checked when it is asked for.
             while (reader.Read())
             {
-                // Structure only, as the scanner: what a string means is checked when it is asked for.
+                values += reader.TokenType
+                    is JsonTokenType.PropertyName
+                        or JsonTokenType.EndArray
+                        or JsonTokenType.EndObject
+                    ? 0
+                    : 1;
             }
 
-            return true;
+            return values;
         }
         catch (JsonException)
         {
-            return false;
+            return null;
         }
     }
 
