@@ -15,15 +15,11 @@ internal static class SettingFile
     private const string ClientSection = "client-transport-security";
     private const string PeerSection = "peer-transport-security";
 
-    // A section, a list in it, and its items.
-    private const int MostDepth = 3;
-
     /// <summary>Settings by the name of their flag.</summary>
     /// <exception cref="ConfigurationException">The file cannot be read.</exception>
     public static IEnumerable<(string Name, string Text)> Read(string path, Func<string, string> readFile)
     {
-        JsonElement root = Parse(path, readFile);
-        if (root.ValueKind != JsonValueKind.Object)
+        if (Parse(path, readFile) is not YamlMappingNode root)
         {
             throw new ConfigurationException(
                 $"{path} does not hold settings",
@@ -31,26 +27,32 @@ internal static class SettingFile
             );
         }
 
-        return root.EnumerateObject()
-            .SelectMany(property =>
-                property.Name is ClientSection or PeerSection && property.Value.ValueKind == JsonValueKind.Object
-                    ? property
-                        .Value.EnumerateObject()
-                        .Select(inner => (FlagOf(property.Name, inner.Name), Text(path, inner)))
-                    : [(property.Name, Text(path, property))]
-            );
+        return root.SelectMany(pair =>
+            $"{pair.Key}" is ClientSection or PeerSection && pair.Value is YamlMappingNode section
+                ? section.Select(inner => (FlagOf($"{pair.Key}", $"{inner.Key}"), Text(path, inner)))
+                : [($"{pair.Key}", Text(path, pair))]
+        );
     }
 
-    private static JsonElement Parse(string path, Func<string, string> readFile)
+    private static YamlNode? Parse(string path, Func<string, string> readFile)
     {
         try
         {
             string text = readFile(path);
-            using JsonDocument document = JsonDocument.Parse(
-                text.AsSpan().TrimStart() is ['{', ..] ? text : ToJson(text),
-                new JsonDocumentOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }
-            );
-            return document.RootElement.Clone();
+            if (text.AsSpan().TrimStart() is ['{', ..])
+            {
+                // Without its comments, JSON is YAML.
+                JsonDocumentOptions lenient = new()
+                {
+                    CommentHandling = JsonCommentHandling.Skip,
+                    AllowTrailingCommas = true,
+                };
+                text = JsonNode.Parse(text, documentOptions: lenient)!.ToJsonString();
+            }
+
+            YamlStream file = [];
+            file.Load(new StringReader(text));
+            return file.Documents.FirstOrDefault()?.RootNode;
         }
         catch (JsonException exception)
         {
@@ -75,28 +77,6 @@ internal static class SettingFile
         }
     }
 
-    /// <summary>All values as text, which is what flags take.</summary>
-    private static string ToJson(string yaml)
-    {
-        YamlStream file = [];
-        file.Load(new StringReader(yaml));
-        return file.Documents.Count == 0 ? "null" : ToJson(file.Documents[0].RootNode, 0)?.ToJsonString() ?? "null";
-    }
-
-    private static JsonNode? ToJson(YamlNode node, int depth) =>
-        node switch
-        {
-            // Nothing that is set lies deeper, and a node of YAML may hold itself.
-            _ when depth > MostDepth => throw new YamlException(node.Start, node.End, "The value lies too deep."),
-            YamlScalarNode { Style: ScalarStyle.Plain, Value: null or "" or "~" or "null" or "Null" or "NULL" } => null,
-            YamlScalarNode scalar => JsonValue.Create(scalar.Value),
-            YamlSequenceNode list => new JsonArray([.. list.Select(item => ToJson(item, depth + 1))]),
-            YamlMappingNode mapping => new JsonObject(
-                mapping.Select(pair => KeyValuePair.Create(pair.Key.ToString(), ToJson(pair.Value, depth + 1)))
-            ),
-            _ => null,
-        };
-
     private static string FlagOf(string section, string name) =>
         (section, name) switch
         {
@@ -107,18 +87,15 @@ internal static class SettingFile
             _ => name,
         };
 
-    private static string Text(string path, JsonProperty property) =>
-        property.Value.ValueKind switch
+    /// <summary>All values as text, which is what flags take.</summary>
+    private static string Text(string path, KeyValuePair<YamlNode, YamlNode> setting) =>
+        setting.Value switch
         {
-            JsonValueKind.String => property.Value.GetString()!,
-            JsonValueKind.Number => property.Value.GetRawText(),
-            JsonValueKind.True => "true",
-            JsonValueKind.False => "false",
-            JsonValueKind.Null => "",
-            JsonValueKind.Array when property.Value.EnumerateArray().All(e => e.ValueKind == JsonValueKind.String) =>
-                string.Join(',', property.Value.EnumerateArray().Select(e => e.GetString())),
+            YamlScalarNode { Style: ScalarStyle.Plain, Value: "~" or "null" or "Null" or "NULL" } => "",
+            YamlScalarNode scalar => scalar.Value ?? "",
+            YamlSequenceNode list when list.All(item => item is YamlScalarNode) => string.Join(',', list.Children),
             _ => throw new ConfigurationException(
-                $"'{property.Name}' in {path} is neither a string, a number, true, false nor a list of strings",
+                $"'{setting.Key}' in {path} is neither a string, a number, true, false nor a list of strings",
                 "write it as the flag's text"
             ),
         };

@@ -221,31 +221,23 @@ internal static class SettingTable
         new("test-peer-delay", Text, Hidden, "", "DC=MS,...: round-trip time to add to frames from that datacenter"),
         // etcd's, without a meaning here
         .. Ignore(
+            Text,
             "wal-dir",
             "max-snapshots",
             "max-wals",
-            "initial-election-tick-advance",
             "backend-batch-interval",
             "backend-batch-limit",
             "backend-bbolt-freelist-type",
             "grpc-keepalive-min-time",
-            "socket-reuse-port",
-            "socket-reuse-address",
             "raft-read-timeout",
             "raft-write-timeout",
-            "strict-reconfig-check",
-            "pre-vote",
-            "enable-v2",
             "v2-deprecation",
             "discovery-fallback",
             "discovery-proxy",
-            "enable-pprof",
             "logger",
             "log-output",
             "log-outputs",
             "log-package-levels",
-            "debug",
-            "enable-log-rotation",
             "log-rotation-config-json",
             "log-format",
             "proxy",
@@ -254,46 +246,60 @@ internal static class SettingTable
             "proxy-dial-timeout",
             "proxy-write-timeout",
             "proxy-read-timeout",
-            "unsafe-no-fsync",
             "warning-unary-request-duration",
             "max-learners",
             "snapshot-catchup-entries",
-            "compact-hash-check-enabled",
             "compact-hash-check-time",
             "corrupt-check-time",
             "compaction-batch-limit",
             "compaction-sleep-interval",
             "warning-apply-duration",
             "bootstrap-defrag-threshold-megabytes",
-            "memory-mlock",
-            "experimental-initial-corrupt-check",
             "experimental-corrupt-check-time",
-            "experimental-compact-hash-check-enabled",
             "experimental-compact-hash-check-time",
             "experimental-enable-v2v3",
             "experimental-backend-bbolt-freelist-type",
-            "experimental-enable-lease-checkpoint",
-            "experimental-enable-lease-checkpoint-persist",
             "experimental-compaction-batch-limit",
             "experimental-compaction-sleep-interval",
-            "experimental-peer-skip-client-san-verification",
             "experimental-warning-apply-duration",
             "experimental-warning-unary-request-duration",
             "experimental-max-learners",
-            "experimental-txn-mode-write-with-shared-buffer",
             "experimental-bootstrap-defrag-threshold-megabytes",
-            "experimental-memory-mlock",
             "experimental-snapshot-catchup-entries",
-            "experimental-stop-grpc-service-on-defrag",
             "experimental-wait-cluster-ready-timeout",
             "experimental-downgrade-check-time",
             "client-cert-file",
             "client-key-file",
             // of 3.6
             "downgrade-check-time",
-            "disable-log-sampling",
-            "peer-skip-client-san-verification",
             "feature-gates"
+        ),
+        // As flags, switches take no value of their own ("--debug", "--debug=false"), so the parser must know them.
+        .. Ignore(
+            SettingKind.Boolean,
+            "initial-election-tick-advance",
+            "socket-reuse-port",
+            "socket-reuse-address",
+            "strict-reconfig-check",
+            "pre-vote",
+            "enable-v2",
+            "enable-pprof",
+            "debug",
+            "enable-log-rotation",
+            "unsafe-no-fsync",
+            "compact-hash-check-enabled",
+            "memory-mlock",
+            "experimental-initial-corrupt-check",
+            "experimental-compact-hash-check-enabled",
+            "experimental-enable-lease-checkpoint",
+            "experimental-enable-lease-checkpoint-persist",
+            "experimental-peer-skip-client-san-verification",
+            "experimental-txn-mode-write-with-shared-buffer",
+            "experimental-memory-mlock",
+            "experimental-stop-grpc-service-on-defrag",
+            // of 3.6
+            "disable-log-sampling",
+            "peer-skip-client-san-verification"
         ),
         // etcd's, where ignoring would break a promise
         .. Refuse("name the CA in --trusted-ca-file", "ca-file"),
@@ -316,9 +322,12 @@ internal static class SettingTable
             "put the client URL into --listen-client-urls: both protocols share one port here",
             "listen-client-http-urls"
         ),
-        .. Refuse(
-            "when a majority of the voters is lost for good, make a new cluster of what is left: loom recover DIR",
-            "force-new-cluster"
+        new(
+            "force-new-cluster",
+            SettingKind.Boolean,
+            Refused,
+            "",
+            "when a majority of the voters is lost for good, make a new cluster of what is left: loom recover DIR"
         ),
     ];
 
@@ -332,41 +341,9 @@ internal static class SettingTable
 
     public static Setting? FindVariable(string name) => ByVariable.GetValueOrDefault(name);
 
-    private static IEnumerable<Setting> Ignore(params string[] names) =>
-        names.Select(n => new Setting(n, Switches.Contains(n) ? SettingKind.Boolean : Text, Ignored, "", ""));
+    private static IEnumerable<Setting> Ignore(SettingKind kind, params string[] names) =>
+        names.Select(n => new Setting(n, kind, Ignored, "", ""));
 
     private static IEnumerable<Setting> Refuse(string fix, params string[] names) =>
-        names.Select(n => new Setting(n, Switches.Contains(n) ? SettingKind.Boolean : Text, Refused, "", fix));
-
-    /// <summary>
-    /// etcd's switches: as flags they take no value of their own ("--debug", "--debug=false"), so the parser must know
-    /// them.
-    /// </summary>
-    private static string[] Switches =>
-        [
-            "initial-election-tick-advance",
-            "strict-reconfig-check",
-            "pre-vote",
-            "enable-v2",
-            "socket-reuse-port",
-            "socket-reuse-address",
-            "enable-grpc-gateway",
-            "enable-pprof",
-            "debug",
-            "enable-log-rotation",
-            "unsafe-no-fsync",
-            "force-new-cluster",
-            "memory-mlock",
-            "compact-hash-check-enabled",
-            "experimental-initial-corrupt-check",
-            "experimental-compact-hash-check-enabled",
-            "experimental-enable-lease-checkpoint",
-            "experimental-enable-lease-checkpoint-persist",
-            "experimental-peer-skip-client-san-verification",
-            "experimental-txn-mode-write-with-shared-buffer",
-            "experimental-memory-mlock",
-            "experimental-stop-grpc-service-on-defrag",
-            "disable-log-sampling",
-            "peer-skip-client-san-verification",
-        ];
+        names.Select(n => new Setting(n, Text, Refused, "", fix));
 }

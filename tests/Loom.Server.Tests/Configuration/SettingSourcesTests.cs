@@ -127,6 +127,13 @@ internal sealed class SettingSourcesTests
         });
     }
 
+    [TestCase("{\n\t\"name\":\t\"a\\/\\\\é😀+\"\n}", "a/\\é😀+")]
+    [TestCase("""{ "name": "null" }""", "null")]
+    [TestCase("""{ "name": null }""", "")]
+    public void JSON_keeps_its_own_spaces_and_escapes(string text, string name) =>
+        Assert.That(SettingFile.Read("c", _ => text).Single(), Is.EqualTo(("name", name)));
+
+    [TestCase("name: &a [*a]", "'name' in c is neither")]
     [TestCase("{ name: x }", "c is not JSON: line 1")]
     [TestCase("name: [", "c is not YAML: line ")]
     [TestCase("some words", "c does not hold settings")]
