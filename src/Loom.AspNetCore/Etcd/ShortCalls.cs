@@ -22,9 +22,6 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
 {
     private const string ContentType = "application/grpc";
 
-    // gRPC's: whether a message is compressed, and its length.
-    private const int HeaderBytes = 5;
-
     // A frame of HTTP/2. Such a request is parsed at once, so it needs no room of the RequestBudget.
     private const int FrameBytes = 16 << 10;
 
@@ -81,7 +78,7 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
         if (
             frame.Length > maxBytes
             || frame.FirstSpan is not [0, _, _, _, _, ..] first
-            || BinaryPrimitives.ReadInt32BigEndian(first[1..]) != frame.Length - HeaderBytes
+            || BinaryPrimitives.ReadInt32BigEndian(first[1..]) != frame.Length - GrpcFrame.HeaderBytes
         )
         {
             return null;
@@ -89,7 +86,7 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
 
         try
         {
-            return parser.ParseFrom(frame.Slice(HeaderBytes));
+            return parser.ParseFrom(frame.Slice(GrpcFrame.HeaderBytes));
         }
         catch (InvalidProtocolBufferException)
         {
@@ -122,7 +119,7 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
         int size = message.CalculateSize();
         if (size <= PacedResponse.SmallBytes)
         {
-            Write(response.BodyWriter, message, size);
+            GrpcFrame.Write(response.BodyWriter, message, size);
         }
         else
         {
@@ -130,20 +127,11 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
                 context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(),
                 limits.ResponseTimeout
             );
-            Write(paced, message, size);
+            GrpcFrame.Write(paced, message, size);
             await paced.FinishAsync(context.RequestAborted);
         }
 
         context.Features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers.GrpcStatus = "0";
-    }
-
-    private static void Write(PipeWriter body, IMessage message, int size)
-    {
-        Span<byte> header = body.GetSpan(HeaderBytes);
-        header[0] = 0;
-        BinaryPrimitives.WriteInt32BigEndian(header[1..], size);
-        body.Advance(HeaderBytes);
-        message.WriteTo(body);
     }
 
     /// <summary>gRPC's percent-encoding leaves printable ASCII as it is, so proxies and logs show plain text.</summary>

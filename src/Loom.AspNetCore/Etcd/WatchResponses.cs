@@ -1,7 +1,4 @@
-using System.Buffers;
-using System.Buffers.Binary;
 using System.IO.Pipelines;
-using Google.Protobuf;
 using Grpc.Core;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -23,9 +20,6 @@ internal sealed class WatchResponses(IServerStreamWriter<Wire.WatchResponse> res
 {
     private const long MaxUnflushed = 32 * 1024;
 
-    // Of a message in gRPC: a byte that says whether it is compressed, and its length.
-    private const int PrefixBytes = 1 + sizeof(int);
-
     private long unflushed;
 
     /// <summary>Something waits for a flush.</summary>
@@ -45,12 +39,8 @@ internal sealed class WatchResponses(IServerStreamWriter<Wire.WatchResponse> res
     public Task AddAsync(Wire.WatchResponse response, CancellationToken cancellationToken)
     {
         int bytes = response.CalculateSize();
-        Span<byte> prefix = body.GetSpan(PrefixBytes);
-        prefix[0] = 0;
-        BinaryPrimitives.WriteInt32BigEndian(prefix[1..], bytes);
-        body.Advance(PrefixBytes);
-        response.WriteTo((IBufferWriter<byte>)body);
-        unflushed += PrefixBytes + bytes;
+        GrpcFrame.Write(body, response, bytes);
+        unflushed += GrpcFrame.HeaderBytes + bytes;
         return unflushed >= MaxUnflushed ? FlushAsync(cancellationToken) : Task.CompletedTask;
     }
 

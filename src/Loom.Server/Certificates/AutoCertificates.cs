@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Loom.Raft.Platform;
 using Loom.Store;
 using Loom.Store.Options;
 
@@ -35,9 +36,10 @@ internal static class AutoCertificates
                 return;
             }
 
-            CreatePrivate(dataDirectory);
-            CreatePrivate(Path.Combine(dataDirectory, Fixtures));
-            CreatePrivate(Path.GetDirectoryName(paths.CertificateFile)!);
+            // .NET gives the mode to the last directory of a path only, so each is made by itself.
+            Posix.CreatePrivateDirectory(dataDirectory);
+            Posix.CreatePrivateDirectory(Path.Combine(dataDirectory, Fixtures));
+            Posix.CreatePrivateDirectory(Path.GetDirectoryName(paths.CertificateFile)!);
             File.Delete(paths.CertificateFile);
             File.Delete(paths.KeyFile);
             IEnumerable<string> hosts = urls.Select(url => new Uri(url).Host.Trim('[', ']'))
@@ -59,21 +61,6 @@ internal static class AutoCertificates
                 "let this user write --data-dir"
             );
         }
-    }
-
-    /// <summary>
-    /// For this user alone, like all of the data. .NET gives the mode to the last directory of a path only, so each is
-    /// made by itself.
-    /// </summary>
-    private static void CreatePrivate(string directory)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(directory);
-            return;
-        }
-
-        Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
     /// <summary>False for an expired certificate: it is useless, and only this class would renew it.</summary>

@@ -51,12 +51,7 @@ internal static class PairFiles
     {
         bool exists = Directory.Exists(path) && !IsTaken(path);
         string part = PartOf(exists ? Path.Combine(path, "part") : path);
-        _ = OperatingSystem.IsWindows()
-            ? Directory.CreateDirectory(part)
-            : Directory.CreateDirectory(
-                part,
-                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-            );
+        Posix.CreatePrivateDirectory(part);
         try
         {
             fill(part);

@@ -15,8 +15,6 @@ namespace Loom.AspNetCore.Etcd.Gateway;
 /// </summary>
 internal sealed class GatewayCall : IAsyncDisposable
 {
-    private const int FrameHeaderBytes = 5;
-
     private readonly Pipe requests = new();
     private readonly Pipe responses = new();
     private readonly HeaderDictionary response = [];
@@ -68,9 +66,7 @@ internal sealed class GatewayCall : IAsyncDisposable
 
     public async ValueTask SendAsync(IMessage message, CancellationToken cancellationToken)
     {
-        WriteHeader(requests.Writer.GetSpan(FrameHeaderBytes), message.CalculateSize());
-        requests.Writer.Advance(FrameHeaderBytes);
-        message.WriteTo(requests.Writer);
+        GrpcFrame.Write(requests.Writer, message, message.CalculateSize());
         await requests.Writer.FlushAsync(cancellationToken);
     }
 
@@ -108,29 +104,23 @@ internal sealed class GatewayCall : IAsyncDisposable
         lifetime.Dispose();
     }
 
-    private static void WriteHeader(Span<byte> header, int length)
-    {
-        header[0] = 0;
-        BinaryPrimitives.WriteInt32BigEndian(header[1..], length);
-    }
-
     private static bool TryTake(in ReadOnlySequence<byte> buffer, out ReadOnlySequence<byte> frame)
     {
         frame = default;
-        if (buffer.Length < FrameHeaderBytes)
+        if (buffer.Length < GrpcFrame.HeaderBytes)
         {
             return false;
         }
 
-        Span<byte> header = stackalloc byte[FrameHeaderBytes];
-        buffer.Slice(0, FrameHeaderBytes).CopyTo(header);
+        Span<byte> header = stackalloc byte[GrpcFrame.HeaderBytes];
+        buffer.Slice(0, GrpcFrame.HeaderBytes).CopyTo(header);
         int length = BinaryPrimitives.ReadInt32BigEndian(header[1..]);
-        if (buffer.Length - FrameHeaderBytes < length)
+        if (buffer.Length - GrpcFrame.HeaderBytes < length)
         {
             return false;
         }
 
-        frame = buffer.Slice(FrameHeaderBytes, length);
+        frame = buffer.Slice(GrpcFrame.HeaderBytes, length);
         return true;
     }
 

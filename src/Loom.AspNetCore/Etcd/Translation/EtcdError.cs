@@ -20,51 +20,26 @@ internal static class EtcdError
     public const string NoLeader = "etcdserver: no leader";
     public const string LeaderChanged = "etcdserver: leader changed";
     public const string TimedOut = "etcdserver: request timed out";
-    public const string Stopped = "etcdserver: server stopped";
     public const string TooManyRequests = "etcdserver: too many requests";
-    public const string EmptyKey = "etcdserver: key is not provided";
-    public const string KeyNotFound = "etcdserver: key not found";
-    public const string ValueProvided = "etcdserver: value is provided";
-    public const string LeaseProvided = "etcdserver: lease is provided";
     public const string TooManyOperations = "etcdserver: too many operations in txn request";
     public const string DuplicateKey = "etcdserver: duplicate key given in txn request";
     public const string TooLarge = "etcdserver: request is too large";
-    public const string InvalidSort = "etcdserver: invalid sort option";
     public const string Compacted = "etcdserver: mvcc: required revision has been compacted";
     public const string FutureRevision = "etcdserver: mvcc: required revision is a future revision";
-    public const string LeaseNotFound = "etcdserver: requested lease not found";
-    public const string LeaseExists = "etcdserver: lease already exists";
-    public const string LeaseTooLong = "etcdserver: too large lease TTL";
-    public const string NotLeader = "etcdserver: not leader";
-    public const string BadTransferee = "etcdserver: bad leader transferee";
     public const string MemberNotFound = "etcdserver: member not found";
-    public const string MemberExists = "etcdserver: member ID already exist";
-    public const string PeerUrlExists = "etcdserver: Peer URLs already exists";
     public const string BadMemberUrls = "etcdserver: given member URLs are invalid";
     public const string NotALearner = "etcdserver: can only promote a learner member";
     public const string LearnerNotReady = "etcdserver: can only promote a learner member which is in sync with leader";
-    public const string NotEnoughStarted = "etcdserver: re-configuration failed due to not enough started members";
     public const string Corrupt = "etcdserver: corrupt cluster";
     public const string DuplicateWatch = "mvcc: duplicate watch ID provided on the WatchStream";
     public const string EmptyWatchRange = "mvcc: watcher range is empty";
-    public const string NoSpace = "etcdserver: mvcc: database space exceeded";
     public const string UserEmpty = "etcdserver: user name is empty";
-    public const string RoleEmpty = "etcdserver: role name is empty";
     public const string AuthFailed = "etcdserver: authentication failed, invalid user ID or password";
-    public const string PermissionNotGiven = "etcdserver: permission not given";
-    public const string InvalidAuthManagement = "etcdserver: invalid auth management";
-    public const string AuthOldRevision = "etcdserver: revision of auth store is old";
-    public const string RootUserMissing = "etcdserver: root user does not exist";
     public const string RootRoleMissing = "etcdserver: root user does not have root role";
-    public const string UserExists = "etcdserver: user name already exists";
-    public const string UserNotFound = "etcdserver: user name not found";
-    public const string RoleExists = "etcdserver: role name already exists";
-    public const string RoleNotFound = "etcdserver: role name not found";
     public const string RoleNotGranted = "etcdserver: role is not granted to the user";
     public const string PermissionNotGranted = "etcdserver: permission is not granted to the role";
     public const string AuthNotEnabled = "etcdserver: authentication is not enabled";
     public const string PermissionDenied = "etcdserver: permission denied";
-    public const string InvalidToken = "etcdserver: invalid auth token";
     public const string NoPasswordUser = "auth: authentication failed, password was given for no password user";
 
     /// <summary>An error that the translation itself finds: nothing reached the store.</summary>
@@ -130,36 +105,36 @@ internal static class EtcdError
     internal static (StatusCode Status, string Text) Words(LoomErrorCode code) =>
         code switch
         {
-            LoomErrorCode.EmptyKey => (StatusCode.InvalidArgument, EmptyKey),
-            LoomErrorCode.KeyNotFound => (StatusCode.InvalidArgument, KeyNotFound),
-            LoomErrorCode.ValueProvided => (StatusCode.InvalidArgument, ValueProvided),
-            LoomErrorCode.LeaseProvided => (StatusCode.InvalidArgument, LeaseProvided),
+            LoomErrorCode.EmptyKey => (StatusCode.InvalidArgument, "etcdserver: key is not provided"),
+            LoomErrorCode.KeyNotFound => (StatusCode.InvalidArgument, "etcdserver: key not found"),
+            LoomErrorCode.ValueProvided => (StatusCode.InvalidArgument, "etcdserver: value is provided"),
+            LoomErrorCode.LeaseProvided => (StatusCode.InvalidArgument, "etcdserver: lease is provided"),
             LoomErrorCode.TooManyOperations => (StatusCode.InvalidArgument, TooManyOperations),
             LoomErrorCode.DuplicateKey => (StatusCode.InvalidArgument, DuplicateKey),
             LoomErrorCode.RequestTooLarge or LoomErrorCode.TooMuchWork => (StatusCode.InvalidArgument, TooLarge),
-            LoomErrorCode.InvalidSort => (StatusCode.InvalidArgument, InvalidSort),
+            LoomErrorCode.InvalidSort => (StatusCode.InvalidArgument, "etcdserver: invalid sort option"),
             LoomErrorCode.InvalidRequest => (StatusCode.InvalidArgument, ""),
             LoomErrorCode.Compacted => (StatusCode.OutOfRange, Compacted),
             LoomErrorCode.FutureRevision => (StatusCode.OutOfRange, FutureRevision),
-            LoomErrorCode.LeaseNotFound => (StatusCode.NotFound, LeaseNotFound),
-            LoomErrorCode.LeaseExists => (StatusCode.FailedPrecondition, LeaseExists),
-            LoomErrorCode.LeaseTooLong => (StatusCode.OutOfRange, LeaseTooLong),
+            LoomErrorCode.LeaseNotFound => (StatusCode.NotFound, "etcdserver: requested lease not found"),
+            LoomErrorCode.LeaseExists => (StatusCode.FailedPrecondition, "etcdserver: lease already exists"),
+            LoomErrorCode.LeaseTooLong => (StatusCode.OutOfRange, "etcdserver: too large lease TTL"),
             LoomErrorCode.NoQuorum or LoomErrorCode.OtherCluster => (StatusCode.Unavailable, NoLeader),
             LoomErrorCode.LeaderChanged or LoomErrorCode.NewEpoch => (StatusCode.Unavailable, LeaderChanged),
             LoomErrorCode.DeadlineExceeded => (StatusCode.Unavailable, TimedOut),
             LoomErrorCode.Stopped or LoomErrorCode.Failed or LoomErrorCode.StateAwaited or LoomErrorCode.WatchLost => (
                 StatusCode.Unavailable,
-                Stopped
+                "etcdserver: server stopped"
             ),
             LoomErrorCode.Overloaded or LoomErrorCode.TooManyLeases or LoomErrorCode.ResponseTooLarge => (
                 StatusCode.ResourceExhausted,
                 TooManyRequests
             ),
-            LoomErrorCode.NotLeader => (StatusCode.FailedPrecondition, NotLeader),
-            LoomErrorCode.BadMember => (StatusCode.FailedPrecondition, BadTransferee),
+            LoomErrorCode.NotLeader => (StatusCode.FailedPrecondition, "etcdserver: not leader"),
+            LoomErrorCode.BadMember => (StatusCode.FailedPrecondition, "etcdserver: bad leader transferee"),
             LoomErrorCode.MembershipRefused or LoomErrorCode.OlderMember => (StatusCode.FailedPrecondition, ""),
             LoomErrorCode.Corruption or LoomErrorCode.CorruptAlarm => (StatusCode.DataLoss, Corrupt),
-            LoomErrorCode.NoSpace => (StatusCode.ResourceExhausted, NoSpace),
+            LoomErrorCode.NoSpace => (StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
             >= LoomErrorCode.AuthenticationRequired and <= LoomErrorCode.TooMuchAuth => AuthWords(code),
             LoomErrorCode.CannotOpen
             or LoomErrorCode.TargetExists
@@ -182,13 +157,13 @@ internal static class EtcdError
         refusal switch
         {
             MembershipRefusal.NotFound => (StatusCode.NotFound, MemberNotFound),
-            MembershipRefusal.NameTaken => (StatusCode.FailedPrecondition, MemberExists),
-            MembershipRefusal.PeerUrlTaken => (StatusCode.FailedPrecondition, PeerUrlExists),
+            MembershipRefusal.NameTaken => (StatusCode.FailedPrecondition, "etcdserver: member ID already exist"),
+            MembershipRefusal.PeerUrlTaken => (StatusCode.FailedPrecondition, "etcdserver: Peer URLs already exists"),
             MembershipRefusal.BadPeerUrl => (StatusCode.InvalidArgument, BadMemberUrls),
             MembershipRefusal.NotInStep => (StatusCode.FailedPrecondition, LearnerNotReady),
             MembershipRefusal.NoQuorumLeft or MembershipRefusal.LessTolerance => (
                 StatusCode.FailedPrecondition,
-                NotEnoughStarted
+                "etcdserver: re-configuration failed due to not enough started members"
             ),
             MembershipRefusal.TooManyMembers => (StatusCode.ResourceExhausted, ""),
             MembershipRefusal.AskedObserver
@@ -204,22 +179,22 @@ internal static class EtcdError
                 StatusCode.InvalidArgument,
                 UserEmpty
             ),
-            LoomErrorCode.RoleNameEmpty => (StatusCode.InvalidArgument, RoleEmpty),
+            LoomErrorCode.RoleNameEmpty => (StatusCode.InvalidArgument, "etcdserver: role name is empty"),
             LoomErrorCode.AuthenticationFailed => (StatusCode.InvalidArgument, AuthFailed),
-            LoomErrorCode.PermissionNotGiven => (StatusCode.InvalidArgument, PermissionNotGiven),
-            LoomErrorCode.InvalidAuthManagement => (StatusCode.InvalidArgument, InvalidAuthManagement),
-            LoomErrorCode.AuthRevisionOld => (StatusCode.InvalidArgument, AuthOldRevision),
-            LoomErrorCode.RootUserMissing => (StatusCode.FailedPrecondition, RootUserMissing),
+            LoomErrorCode.PermissionNotGiven => (StatusCode.InvalidArgument, "etcdserver: permission not given"),
+            LoomErrorCode.InvalidAuthManagement => (StatusCode.InvalidArgument, "etcdserver: invalid auth management"),
+            LoomErrorCode.AuthRevisionOld => (StatusCode.InvalidArgument, "etcdserver: revision of auth store is old"),
+            LoomErrorCode.RootUserMissing => (StatusCode.FailedPrecondition, "etcdserver: root user does not exist"),
             LoomErrorCode.RootRoleMissing => (StatusCode.FailedPrecondition, RootRoleMissing),
-            LoomErrorCode.UserExists => (StatusCode.FailedPrecondition, UserExists),
-            LoomErrorCode.UserNotFound => (StatusCode.FailedPrecondition, UserNotFound),
-            LoomErrorCode.RoleExists => (StatusCode.FailedPrecondition, RoleExists),
-            LoomErrorCode.RoleNotFound => (StatusCode.FailedPrecondition, RoleNotFound),
+            LoomErrorCode.UserExists => (StatusCode.FailedPrecondition, "etcdserver: user name already exists"),
+            LoomErrorCode.UserNotFound => (StatusCode.FailedPrecondition, "etcdserver: user name not found"),
+            LoomErrorCode.RoleExists => (StatusCode.FailedPrecondition, "etcdserver: role name already exists"),
+            LoomErrorCode.RoleNotFound => (StatusCode.FailedPrecondition, "etcdserver: role name not found"),
             LoomErrorCode.RoleNotGranted => (StatusCode.FailedPrecondition, RoleNotGranted),
             LoomErrorCode.PermissionNotGranted => (StatusCode.FailedPrecondition, PermissionNotGranted),
             LoomErrorCode.AuthNotEnabled => (StatusCode.FailedPrecondition, AuthNotEnabled),
             LoomErrorCode.PermissionDenied => (StatusCode.PermissionDenied, PermissionDenied),
-            LoomErrorCode.InvalidToken => (StatusCode.Unauthenticated, InvalidToken),
+            LoomErrorCode.InvalidToken => (StatusCode.Unauthenticated, "etcdserver: invalid auth token"),
             LoomErrorCode.NoPasswordUser => (StatusCode.Unknown, NoPasswordUser),
 
             // etcd knows no bounds here: our own words.
