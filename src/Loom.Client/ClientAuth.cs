@@ -10,23 +10,18 @@ namespace Loom.Client;
 /// <summary>The calls of <see cref="ILoomAuth"/>, by etcd's service. It knows no session, so no change is sent twice.</summary>
 internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
 {
-    public async ValueTask<AuthStatus> StatusAsync(CancellationToken cancellationToken)
-    {
-        Wire.AuthStatusResponse response = await calls
-            .CallAsync(
-                CallKind.Read,
-                new Wire.AuthStatusRequest(),
-                static (server, sent, options) => Of(server).AuthStatusAsync(sent, options),
-                cancellationToken
-            )
-            .ConfigureAwait(false);
-        return new AuthStatus
-        {
-            Revision = calls.See(response.Header.Revision),
-            IsEnabled = response.Enabled,
-            AuthRevision = (long)response.AuthRevision,
-        };
-    }
+    public ValueTask<AuthStatus> StatusAsync(CancellationToken cancellationToken) =>
+        ReadAsync(
+            new Wire.AuthStatusRequest(),
+            static (server, sent, options) => Of(server).AuthStatusAsync(sent, options),
+            response => new AuthStatus
+            {
+                Revision = calls.See(response.Header.Revision),
+                IsEnabled = response.Enabled,
+                AuthRevision = (long)response.AuthRevision,
+            },
+            cancellationToken
+        );
 
     public ValueTask<Revision> EnableAsync(CancellationToken cancellationToken) =>
         ChangeAsync(
@@ -109,31 +104,21 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public async ValueTask<AuthNames> GetUserAsync(string name, CancellationToken cancellationToken)
-    {
-        Wire.AuthUserGetResponse response = await calls
-            .CallAsync(
-                CallKind.Read,
-                new Wire.AuthUserGetRequest { Name = name },
-                static (server, sent, options) => Of(server).UserGetAsync(sent, options),
-                cancellationToken
-            )
-            .ConfigureAwait(false);
-        return new AuthNames(calls.See(response.Header.Revision), [.. response.Roles]);
-    }
+    public ValueTask<AuthNames> GetUserAsync(string name, CancellationToken cancellationToken) =>
+        ReadAsync(
+            new Wire.AuthUserGetRequest { Name = name },
+            static (server, sent, options) => Of(server).UserGetAsync(sent, options),
+            response => new AuthNames(calls.See(response.Header.Revision), [.. response.Roles]),
+            cancellationToken
+        );
 
-    public async ValueTask<AuthNames> ListUsersAsync(CancellationToken cancellationToken)
-    {
-        Wire.AuthUserListResponse response = await calls
-            .CallAsync(
-                CallKind.Read,
-                new Wire.AuthUserListRequest(),
-                static (server, sent, options) => Of(server).UserListAsync(sent, options),
-                cancellationToken
-            )
-            .ConfigureAwait(false);
-        return new AuthNames(calls.See(response.Header.Revision), [.. response.Users]);
-    }
+    public ValueTask<AuthNames> ListUsersAsync(CancellationToken cancellationToken) =>
+        ReadAsync(
+            new Wire.AuthUserListRequest(),
+            static (server, sent, options) => Of(server).UserListAsync(sent, options),
+            response => new AuthNames(calls.See(response.Header.Revision), [.. response.Users]),
+            cancellationToken
+        );
 
     public ValueTask<Revision> AddRoleAsync(string name, CancellationToken cancellationToken) =>
         ChangeAsync(
@@ -180,31 +165,21 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public async ValueTask<AuthPermissions> GetRoleAsync(string name, CancellationToken cancellationToken)
-    {
-        Wire.AuthRoleGetResponse response = await calls
-            .CallAsync(
-                CallKind.Read,
-                new Wire.AuthRoleGetRequest { Role = name },
-                static (server, sent, options) => Of(server).RoleGetAsync(sent, options),
-                cancellationToken
-            )
-            .ConfigureAwait(false);
-        return new AuthPermissions(calls.See(response.Header.Revision), [.. response.Perm.Select(Translate)]);
-    }
+    public ValueTask<AuthPermissions> GetRoleAsync(string name, CancellationToken cancellationToken) =>
+        ReadAsync(
+            new Wire.AuthRoleGetRequest { Role = name },
+            static (server, sent, options) => Of(server).RoleGetAsync(sent, options),
+            response => new AuthPermissions(calls.See(response.Header.Revision), [.. response.Perm.Select(Translate)]),
+            cancellationToken
+        );
 
-    public async ValueTask<AuthNames> ListRolesAsync(CancellationToken cancellationToken)
-    {
-        Wire.AuthRoleListResponse response = await calls
-            .CallAsync(
-                CallKind.Read,
-                new Wire.AuthRoleListRequest(),
-                static (server, sent, options) => Of(server).RoleListAsync(sent, options),
-                cancellationToken
-            )
-            .ConfigureAwait(false);
-        return new AuthNames(calls.See(response.Header.Revision), [.. response.Roles]);
-    }
+    public ValueTask<AuthNames> ListRolesAsync(CancellationToken cancellationToken) =>
+        ReadAsync(
+            new Wire.AuthRoleListRequest(),
+            static (server, sent, options) => Of(server).RoleListAsync(sent, options),
+            response => new AuthNames(calls.See(response.Header.Revision), [.. response.Roles]),
+            cancellationToken
+        );
 
     public async ValueTask<string?> RequireUserAsync(CancellationToken cancellationToken) =>
         await IdentifyAsync(root: false, cancellationToken).ConfigureAwait(false) is { User: [_, ..] user }
@@ -237,6 +212,15 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             static (server, sent, options) => server.Data.IdentifyAsync(sent, options),
             token
         );
+
+    private async ValueTask<T> ReadAsync<TRequest, TResponse, T>(
+        TRequest request,
+        Rpc<TRequest, TResponse> rpc,
+        Func<TResponse, T> result,
+        CancellationToken token
+    )
+        where TRequest : IMessage =>
+        result(await calls.CallAsync(CallKind.Read, request, rpc, token).ConfigureAwait(false));
 
     private async ValueTask<Revision> ChangeAsync<TRequest, TResponse>(
         TRequest request,

@@ -26,19 +26,18 @@ internal sealed class EventsService(Callers callers) : Events.EventsBase
             );
         }
 
-        ListEventsResponse response = new();
-        response.Events.AddRange(
-            events.Select(one => new MemberEvent
-            {
-                TimeMicros = UnixMicros.Of(one.Time),
-                Member = one.Member,
-                Datacenter = one.Datacenter,
-                Level = one.Level.ToString().ToLowerInvariant(),
-                Id = one.Id,
-                Name = one.Name,
-                Text = one.Text,
-            })
-        );
-        return response;
+        return new ListEventsResponse { Events = { events.Select(Describe) } };
     }
+
+    internal static MemberEvent Describe(LoomEvent one) =>
+        new()
+        {
+            TimeMicros = UnixMicros.Of(one.Time),
+            Member = one.Member,
+            Datacenter = one.Datacenter,
+            Level = one.Level.ToString().ToLowerInvariant(),
+            Id = one.Id,
+            Name = one.Name,
+            Text = one.Text,
+        };
 }

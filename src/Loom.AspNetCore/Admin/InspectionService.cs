@@ -46,21 +46,10 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
         return new CollectResponse
         {
             Metrics = { (await metrics).Select(Describe) },
-            Events = { events.TakeLast(MaxEvents).Select(Describe) },
+            Events = { events.TakeLast(MaxEvents).Select(EventsService.Describe) },
             EventsLeftOut = Math.Max(0, events.Count - MaxEvents),
         };
     }
-
-    internal static CollectedEvent Describe(LoomEvent happened) =>
-        new()
-        {
-            UnixMilliseconds = happened.Time.ToUnixTimeMilliseconds(),
-            Member = happened.Member,
-            Level = happened.Level.ToString(),
-            Id = happened.Id,
-            Name = happened.Name,
-            Text = happened.Text,
-        };
 
     /// <summary>The caller has checked that root asks.</summary>
     internal static async Task<ClusterReport> GatherAsync(ILoomReplica store, TimeSpan wait, CancellationToken stop)

@@ -11,11 +11,61 @@ namespace Loom.AspNetCore.Admin;
 internal static class MemberChangeText
 {
     /// <exception cref="RpcException">InvalidArgument: it is not one.</exception>
-    public static MembershipChange Read(ChangeMembersRequest request) =>
-        new([.. request.Changes.Select(Read)])
+    public static MembershipChange Read(ChangeMembersRequest request)
+    {
+        try
         {
-            AcceptRisk = request.AcceptRisk.Length == 0 ? null : request.AcceptRisk,
-        };
+            return new([.. request.Changes.Select(Checked).Select(Read)])
+            {
+                AcceptRisk = request.AcceptRisk.Length == 0 ? null : request.AcceptRisk,
+            };
+        }
+        catch (ConfigurationException exception)
+        {
+            throw Wrong($"{exception.Message}; {exception.Fix}");
+        }
+    }
+
+    /// <summary><c>loom member</c> asks too, before it sends: there a mistake is an error of usage.</summary>
+    /// <exception cref="ConfigurationException">No member could be started with this name, or reached at these URLs.</exception>
+    public static MemberChange Checked(MemberChange change)
+    {
+        if (change.Kind == "add")
+        {
+            RequireListable("name", change.Name, "west2");
+            if (change.Datacenter.Length > 0)
+            {
+                RequireListable("datacenter", change.Datacenter, "west");
+            }
+        }
+
+        if (change.Kind is "add" or "update" && change.PeerUrls.Count == 0)
+        {
+            throw new ConfigurationException(
+                "the member has no peer URL",
+                "write where the other members reach it, such as http://10.0.0.4:2380"
+            );
+        }
+
+        return Urls(change).FirstOrDefault(url => new Uri(url).Host is "0.0.0.0" or "[::]") is { } wild
+            ? throw new ConfigurationException(
+                $"no member can be reached at {wild}",
+                "write its address as the other members see it, such as http://10.0.0.4:2380"
+            )
+            : change;
+    }
+
+    /// <summary>A member is started with a list that holds its name and its datacenter.</summary>
+    private static void RequireListable(string what, string text, string example)
+    {
+        if (text.Length == 0 || text != text.Trim() || text.AsSpan().ContainsAny(",=@/"))
+        {
+            throw new ConfigurationException(
+                $"the {what} '{text}' cannot stand in a list of members",
+                $"write one without , = @ / and without spaces around it, such as {example}"
+            );
+        }
+    }
 
     private static MemberStep Read(MemberChange change)
     {
@@ -46,17 +96,8 @@ internal static class MemberChangeText
             _ => throw Wrong($"a new member cannot be '{role}'"),
         };
 
-    private static string[] Urls(MemberChange change)
-    {
-        try
-        {
-            return [.. change.PeerUrls.Select(url => PeerUrl.Check("the peer URL", url))];
-        }
-        catch (ConfigurationException exception)
-        {
-            throw Wrong($"{exception.Message}; {exception.Fix}");
-        }
-    }
+    private static string[] Urls(MemberChange change) =>
+        [.. change.PeerUrls.Select(url => PeerUrl.Check("the peer URL", url))];
 
     private static RpcException Wrong(string why) =>
         EtcdError.From(new LoomException(LoomErrorCode.InvalidRequest, $"{why}. Nothing was changed."));

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
@@ -31,66 +33,12 @@ internal sealed class WritesService(Callers callers) : Writes.WritesBase
                 within == TimeSpan.Zero ? null : within,
                 context.CancellationToken
             );
-        return new SlowestWritesResponse { Writes = { slow.Writes.Select(Describe) }, Problems = { slow.Problems } };
-    }
-
-    private static SlowWrite Describe(WriteReport report) =>
-        new()
-        {
-            Member = report.Member,
-            Operation = report.Operation,
-            Key = ByteString.CopyFrom(report.Key.Span),
-            Size = report.Bytes,
-            BeganUnixMs = report.Began.ToUnixTimeMilliseconds(),
-            DurationMs = report.Duration.TotalMilliseconds,
-            Failure = report.Failure ?? "",
-            Index = report.Index,
-            Term = report.Term,
-            Leader = report.Leader,
-            Stages = { report.Stages is { } stages ? Describe(stages) : [] },
-            Members = { report.Members.Select(Describe) },
-            Cause = report.Cause.ToString().ToLowerInvariant(),
-            CauseMember = report.CauseMember,
-            Explanation = report.Explanation,
-            Advice = report.Advice,
-            TraceId = report.TraceId ?? "",
-        };
-
-    private static SlowWriteStage[] Describe(WriteStages stages) =>
-        [
-            Stage("election", stages.Election),
-            Stage("queue", stages.Queue),
-            Stage("forward", stages.Forward),
-            Stage("commit", stages.Commit),
-            Stage("flush", stages.Flush),
-            Stage("apply", stages.Apply),
-        ];
-
-    private static SlowWriteStage Stage(string name, TimeSpan took) =>
-        new() { Name = name, DurationMs = took.TotalMilliseconds };
-
-    private static SlowWriteMember Describe(MemberWrite member)
-    {
-        SlowWriteMember described = new()
-        {
-            Name = member.Name,
-            Datacenter = member.Datacenter,
-            Role = member.Role.ToString().ToLowerInvariant(),
-            Durable = member.IsDurable,
-            Problem = member.Problem ?? "",
-        };
-        Set(member.DurableAfter, ms => described.DurableAfterMs = ms);
-        Set(member.AcknowledgedAfter, ms => described.AcknowledgedAfterMs = ms);
-        Set(member.Network, ms => described.NetworkMs = ms);
-        Set(member.Disk, ms => described.DiskMs = ms);
-        return described;
-    }
-
-    private static void Set(TimeSpan? time, Action<double> set)
-    {
-        if (time is { } known)
-        {
-            set(known.TotalMilliseconds);
-        }
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(slow, WritesJson.Default.SlowWrites);
+        return new SlowestWritesResponse { Report = UnsafeByteOperations.UnsafeWrap(json) };
     }
 }
+
+/// <summary>The command line may be of another version than the member: only add optional fields.</summary>
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(SlowWrites))]
+internal sealed partial class WritesJson : JsonSerializerContext;

@@ -146,12 +146,6 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
         if (step.Kind == "add")
         {
             (step.Name, step.Datacenter, step.Role) = (call.Text("name"), call.Text("datacenter"), call.Text("role"));
-            if (step.Name.Length == 0 || !IsListable(step.Name) || !IsListable(step.Datacenter))
-            {
-                throw DashboardRefusal.Wrong(
-                    "Write the name and the datacenter without , = @ / and without spaces around them."
-                );
-            }
         }
 
         if (step.Kind is "add" or "update")
@@ -159,19 +153,10 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
             step.PeerUrls.AddRange(
                 call.Text("peerUrls").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             );
-            if (step.PeerUrls.Count == 0 || step.PeerUrls.Any(IsEveryAddress))
-            {
-                throw DashboardRefusal.Wrong("Write where the other members reach it, such as http://10.0.0.4:2380.");
-            }
         }
 
         return [step];
     }
-
-    private static bool IsListable(string text) => text == text.Trim() && !text.AsSpan().ContainsAny(",=@/");
-
-    private static bool IsEveryAddress(string url) =>
-        Uri.TryCreate(url, UriKind.Absolute, out Uri? parsed) && parsed.Host is "0.0.0.0" or "[::]";
 
     private async Task HandOverAsync(MemberId leader, MemberId target, CancellationToken token)
     {

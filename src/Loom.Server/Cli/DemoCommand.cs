@@ -17,18 +17,18 @@ internal static class DemoCommand
             Least = TimeSpan.FromSeconds(MinSeconds),
             Most = TimeSpan.FromDays(1),
         };
-        Option<string?> wan = new("--wan")
-        {
-            HelpName = "EW,WS,ES",
-            Description = "round trips between east-west, west-south, east-south, e.g. 20ms,40ms,80ms",
-        };
-        Option<bool> keep = new("--keep") { Description = "leave the cluster running after the audit" };
-        Option<int> basePort = new("--base-port") { Description = "first of twelve consecutive ports" };
         Command command = new(
             "demo",
             "Start three datacenters, run traffic, kill one, and audit that nothing was lost"
         );
-        command.AddOptions(length, wan, keep, basePort);
+        command.Add(length);
+        Option<string?> wan = command.Option<string?>(
+            "--wan",
+            "round trips between east-west, west-south, east-south, e.g. 20ms,40ms,80ms",
+            helpName: "EW,WS,ES"
+        );
+        Option<bool> keep = command.Flag("--keep", "leave the cluster running after the audit");
+        Option<int> basePort = command.Option<int>("--base-port", "first of twelve consecutive ports");
         command.SetAction(
             async (parsed, _) =>
             {

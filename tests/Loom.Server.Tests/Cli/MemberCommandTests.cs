@@ -46,7 +46,7 @@ internal sealed class MemberCommandTests
     [TestCase("add|a|--peer-urls|http://0.0.0.0:1", "no member can be reached at http://0.0.0.0:1", "its address")]
     [TestCase("add|a|--peer-urls|h:1", "--peer-urls has 'h:1', which is not http://host:port", "write http://")]
     [TestCase("update|west1|--peer-urls|h:1", "--peer-urls has 'h:1', which is not http://host:port", "write http://")]
-    [TestCase("add|a|--peer-urls|,", "--peer-urls names no URL", "http://")]
+    [TestCase("add|a|--peer-urls|,", "the member has no peer URL", "http://")]
     public async Task A_mistake_changes_nothing(string line, string problem, string fix)
     {
         string before = (await RunAsync("list")).Output;

@@ -127,7 +127,7 @@ internal sealed class BugReportTests
     [TestCase(9999, "An event of a later version", false)]
     public void An_event_keeps_its_text_only_if_that_is_known_to_be_harmless(int id, string text, bool isKept) =>
         Assert.That(
-            EventLines.Of([new CollectedEvent { Id = id, Text = text }]),
+            EventLines.Of([new MemberEvent { Id = id, Text = text }]),
             Does.EndWith($"\t{id}\t\t{(isKept ? text : EventLines.LeftOut)}\n")
         );
 

@@ -22,8 +22,11 @@ internal static class BackupCommands
 
     private static Command List(CommandLineOptions common)
     {
-        Argument<string> folder = new("directory") { Description = "the folder of the backups, or s3://BUCKET/PREFIX" };
-        Command command = new("list", "List the backups in a folder, oldest first; needs no key") { folder };
+        Command command = new("list", "List the backups in a folder, oldest first; needs no key");
+        Argument<string> folder = command.Argument<string>(
+            "directory",
+            "the folder of the backups, or s3://BUCKET/PREFIX"
+        );
         BackupKeyOption key = new(
             command,
             "also show cluster, revision and keys of encrypted backups that were saved by hand"
@@ -49,17 +52,14 @@ internal static class BackupCommands
 
     private static Command Test(CommandLineOptions common)
     {
-        Argument<string> path = new("path")
-        {
-            Description = "a backup, a folder for its newest backup, either of them as s3://…, or - for standard input",
-        };
         Command command = new(
             "test",
             "Restore a backup in memory as a test; exit code 1 if it fails or holds no key, 8 if it lacks values"
-        )
-        {
-            path,
-        };
+        );
+        Argument<string> path = command.Argument<string>(
+            "path",
+            "a backup, a folder for its newest backup, either of them as s3://…, or - for standard input"
+        );
         BackupKeyOption key = new(command);
         return common.SetLocalAction(command, async (parsed, session) =>
         {
@@ -83,12 +83,12 @@ internal static class BackupCommands
 
     private static Command Key(CommandLineOptions common)
     {
-        Argument<string> file = new("file") { Description = "the key file" };
-        Option<bool> rotate = new("--rotate")
-        {
-            Description = "add a new key to FILE; its older keys stay, and decrypt the older backups",
-        };
-        Command command = new("key", "Make a file with a key that encrypts backups") { file, rotate };
+        Command command = new("key", "Make a file with a key that encrypts backups");
+        Argument<string> file = command.Argument<string>("file", "the key file");
+        Option<bool> rotate = command.Flag(
+            "--rotate",
+            "add a new key to FILE; its older keys stay, and decrypt the older backups"
+        );
         return common.SetLocalAction(command, async (parsed, session) =>
         {
             string path = NotEmpty(parsed, file);
@@ -106,36 +106,24 @@ internal static class BackupCommands
             ? path
             : throw CommandException.Usage($"the {argument.Name} is empty", "write a path");
 
-    private static void Write(DataWriter data, string path, IReadOnlyList<string> ids)
-    {
-        if (data.IsJson)
-        {
-            data.Json(new BackupKeyOutput(path, ids[^1], ids.SkipLast(1)));
-            return;
-        }
-
-        data.Fact("file", path);
-        data.Fact("key id", ids[^1]);
-        if (ids.Count > 1)
-        {
-            data.Fact("older keys", string.Join(", ", ids.SkipLast(1)));
-        }
-    }
-
-    private static void Write(DataWriter data, IReadOnlyList<LoomBackupFile> files)
-    {
-        if (data.IsJson)
-        {
-            data.JsonList(files.Select(Json), items => new BackupListOutput(items));
-            return;
-        }
-
-        data.Table(
-            ["TIME", "CLUSTER", "MEMBER", "REVISION", "KEYS", "BYTES", "KEY ID", "FILE"],
-            [.. files.Select(Row)],
-            isWide: true
+    private static void Write(DataWriter data, string path, IReadOnlyList<string> ids) =>
+        data.Facts(
+            new BackupKeyOutput(path, ids[^1], ids.SkipLast(1)),
+            ("file", path),
+            ("key id", ids[^1]),
+            ("older keys", ids.Count > 1 ? string.Join(", ", ids.SkipLast(1)) : null)
         );
-    }
+
+    private static void Write(DataWriter data, IReadOnlyList<LoomBackupFile> files) =>
+        data.Records(
+            files,
+            Json,
+            "backups",
+            ["TIME", "CLUSTER", "MEMBER", "REVISION", "KEYS", "BYTES", "KEY ID", "FILE"],
+            Row,
+            isWide: true,
+            showsEmptyTable: true
+        );
 
     private static string[] Row(LoomBackupFile file) =>
         [

@@ -4,38 +4,21 @@ using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 
-internal sealed record BackupOutput(
-    string File,
-    long Revision,
-    long CompactRevision,
-    long Keys,
-    long Records,
-    long LostValues,
-    long Bytes,
-    string Hash,
-    string? KeyId,
-    long Index,
-    long Term,
-    string ClusterId,
-    string MemberId
-) : IJsonOutput
+internal readonly struct BackupOutput(LoomBackupReport report) : IJsonOutput
 {
-    public static BackupOutput Of(LoomBackupReport report) =>
-        new(
-            report.Path,
-            report.Revision.Number,
-            report.CompactRevision.Number,
-            report.Keys,
-            report.Records,
-            report.LostValues,
-            report.Bytes,
-            report.Hash,
-            report.KeyId,
-            report.Index,
-            report.Term,
-            $"{report.ClusterId:x}",
-            $"{report.Source.Value:x}"
-        );
+    public string File => report.Path;
+    public long Revision => report.Revision.Number;
+    public long CompactRevision => report.CompactRevision.Number;
+    public long Keys => report.Keys;
+    public long Records => report.Records;
+    public long LostValues => report.LostValues;
+    public long Bytes => report.Bytes;
+    public string Hash => report.Hash;
+    public string? KeyId => report.KeyId;
+    public long Index => report.Index;
+    public long Term => report.Term;
+    public string ClusterId => $"{report.ClusterId:x}";
+    public string MemberId => $"{report.Source.Value:x}";
 }
 
 internal sealed record BackupKeyOutput(string File, string KeyId, IEnumerable<string> OlderKeyIds) : IJsonOutput;
@@ -52,38 +35,19 @@ internal sealed record BackupFileOutput(
     long? Keys
 ) : IJsonOutput;
 
-internal sealed record BackupListOutput(IEnumerable<BackupFileOutput> Backups) : IJsonOutput;
-
-internal sealed record RestoreOutput(
-    bool DryRun,
-    string File,
-    string Hash,
-    string DataDir,
-    string Name,
-    long BackupRevision,
-    long Revision,
-    long CompactRevision,
-    long Epoch,
-    long Keys,
-    long Records,
-    IEnumerable<string> Members,
-    IEnumerable<string> Settings
-) : IJsonOutput
+internal readonly struct RestoreOutput(LoomRestoreReport report, bool dry) : IJsonOutput
 {
-    public static RestoreOutput Of(LoomRestoreReport report, bool dry) =>
-        new(
-            dry,
-            report.Backup.Path,
-            report.Backup.Hash,
-            report.DataDirectory,
-            report.Name,
-            report.Backup.Revision.Number,
-            report.Revision.Number,
-            report.CompactRevision.Number,
-            report.Epoch,
-            report.Backup.Keys,
-            report.Records,
-            report.Members.Members.Select(member => member.Name),
-            report.Settings.Select(one => $"{one.Name}={one.Value}")
-        );
+    public bool DryRun => dry;
+    public string File => report.Backup.Path;
+    public string Hash => report.Backup.Hash;
+    public string DataDir => report.DataDirectory;
+    public string Name => report.Name;
+    public long BackupRevision => report.Backup.Revision.Number;
+    public long Revision => report.Revision.Number;
+    public long CompactRevision => report.CompactRevision.Number;
+    public long Epoch => report.Epoch;
+    public long Keys => report.Backup.Keys;
+    public long Records => report.Records;
+    public IEnumerable<string> Members => report.Members.Members.Select(member => member.Name);
+    public IEnumerable<string> Settings => report.Settings.Select(one => $"{one.Name}={one.Value}");
 }

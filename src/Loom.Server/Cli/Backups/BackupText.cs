@@ -9,24 +9,17 @@ internal static class BackupText
 {
     public static void Write(DataWriter data, LoomBackupReport report)
     {
-        if (data.IsJson)
-        {
-            data.Json(BackupOutput.Of(report));
-            return;
-        }
-
         string member = report.Configuration.Find(report.Source)?.Name ?? $"{report.Source.Value:x}";
-        data.Fact("backup", report.Path);
-        data.Fact("revision", $"{report.Revision}, {Compaction(report.CompactRevision.Number)}");
-        data.Fact("keys", $"{report.Keys}, {report.Records} records");
-        data.Fact("bytes", $"{report.Bytes}");
-        data.Fact("hash", report.Hash);
-        if (report.KeyId is not null)
-        {
-            data.Fact("key id", report.KeyId);
-        }
-
-        data.Fact("source", $"{member} of cluster {report.ClusterId:x}, entry {report.Index} of term {report.Term}");
+        data.Facts(
+            new BackupOutput(report),
+            ("backup", report.Path),
+            ("revision", $"{report.Revision}, {Compaction(report.CompactRevision.Number)}"),
+            ("keys", $"{report.Keys}, {report.Records} records"),
+            ("bytes", $"{report.Bytes}"),
+            ("hash", report.Hash),
+            ("key id", report.KeyId),
+            ("source", $"{member} of cluster {report.ClusterId:x}, entry {report.Index} of term {report.Term}")
+        );
     }
 
     /// <summary>Gives the exit code. A script that reads only one field of the output must still hear of it.</summary>

@@ -45,7 +45,7 @@ internal static class RecoverText
             return;
         }
 
-        data.Json(RecoverOutput.Of(survivors, plan), RestoreOutput.Of(made, dry: false));
+        data.Json(RecoverOutput.Of(survivors, plan), new RestoreOutput(made, dry: false));
     }
 
     /// <summary>Members of which a directory is there that is in order.</summary>

@@ -29,7 +29,7 @@ internal sealed record VerifyOutput(
             $"{report.Raft.ClusterId:x}",
             report.Raft.RestoredFrom,
             report.Raft.Log is { } log ? LogOutput.Of(log) : null,
-            report.Checkpoints.Select(CheckpointOutput.Of),
+            report.Checkpoints.Select(one => new CheckpointOutput(one)),
             report.Damage,
             report.WouldStart,
             report.Start
@@ -42,32 +42,20 @@ internal sealed record LogOutput(int Segments, long Bytes, long BaseIndex, long 
         new(log.Segments, log.Bytes, log.BaseIndex, log.LastIndex, log.CommitHint, log.Term);
 }
 
-internal sealed record CheckpointOutput(
-    string File,
-    long Index,
-    long Term,
-    bool Installed,
-    long Revision,
-    long CompactRevision,
-    long Keys,
-    long Records,
-    long Bytes,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Damage
-)
+internal readonly struct CheckpointOutput(CheckpointReport report)
 {
-    public static CheckpointOutput Of(CheckpointReport report) =>
-        new(
-            report.File,
-            report.Index,
-            report.Term,
-            report.IsInstalled,
-            report.Revision,
-            report.CompactRevision,
-            report.Keys,
-            report.Records,
-            report.Bytes,
-            report.Damage
-        );
+    public string File => report.File;
+    public long Index => report.Index;
+    public long Term => report.Term;
+    public bool Installed => report.IsInstalled;
+    public long Revision => report.Revision;
+    public long CompactRevision => report.CompactRevision;
+    public long Keys => report.Keys;
+    public long Records => report.Records;
+    public long Bytes => report.Bytes;
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
+    public string? Damage => report.Damage;
 }
 
 /// <summary><see cref="SurvivorJson"/> reads the directories back on another machine.</summary>

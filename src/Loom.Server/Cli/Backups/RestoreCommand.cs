@@ -12,35 +12,32 @@ internal static class RestoreCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> file = new("file")
-        {
-            Description =
-                "the backup: of loom backup save, or of etcdctl snapshot save on a node of Loom; a file, s3://BUCKET/PREFIX/NAME, or - for standard input",
-        };
         MemberOptions member = new();
-        Option<long> bump = new("--bump-revision")
-        {
-            DefaultValueFactory = _ => LoomBackup.DefaultRevisionBump,
-            Description =
-                "raise the revision by this much, and count all older ones as compacted; 0 keeps revision and history",
-        };
         Option<bool> compacted = new("--mark-compacted")
         {
             Description = "etcd's: implied by a raised revision",
             Hidden = true,
         };
-        Option<bool> dryRun = new("--dry-run")
-        {
-            Description = "verify FILE and the options, say what would be done, and do nothing",
-        };
         Command command = new(
             "restore",
             "Make the data directory of a member of a new cluster from a backup; restore every member from the same FILE, then serve each with the same options"
         );
-        command.Arguments.Add(file);
+        Argument<string> file = command.Argument<string>(
+            "file",
+            "the backup: of loom backup save, or of etcdctl snapshot save on a node of Loom; a file, s3://BUCKET/PREFIX/NAME, or - for standard input"
+        );
         member.AddTo(command);
         BackupKeyOption key = new(command);
-        command.AddOptions(bump, compacted, dryRun);
+        Option<long> bump = command.Option<long>(
+            "--bump-revision",
+            "raise the revision by this much, and count all older ones as compacted; 0 keeps revision and history",
+            usual: LoomBackup.DefaultRevisionBump
+        );
+        command.Add(compacted);
+        Option<bool> dryRun = command.Flag(
+            "--dry-run",
+            "verify FILE and the options, say what would be done, and do nothing"
+        );
         return common.SetLocalAction(command, async (parsed, session) =>
         {
             LoomOptions options = member.Read(parsed);
@@ -129,25 +126,20 @@ internal static class RestoreCommand
             ? "note: start it with: loom serve and the same options"
             : "note: restore the other members from the same file with the same options, then start all with: loom serve and the same options";
 
-    public static void Write(DataWriter data, LoomRestoreReport report, bool dry)
-    {
-        if (data.IsJson)
-        {
-            data.Json(RestoreOutput.Of(report, dry));
-            return;
-        }
-
-        data.Fact("backup", $"{report.Backup.Path}, revision {report.Backup.Revision}, hash {report.Backup.Hash}");
-        data.Fact("directory", report.DataDirectory);
-        data.Fact(
-            "member",
-            $"{report.Name} of {string.Join(", ", report.Members.Members.Select(m => m.Name).Order(StringComparer.Ordinal))}"
+    public static void Write(DataWriter data, LoomRestoreReport report, bool dry) =>
+        data.Facts(
+            new RestoreOutput(report, dry),
+            ("backup", $"{report.Backup.Path}, revision {report.Backup.Revision}, hash {report.Backup.Hash}"),
+            ("directory", report.DataDirectory),
+            (
+                "member",
+                $"{report.Name} of {string.Join(", ", report.Members.Members.Select(m => m.Name).Order(StringComparer.Ordinal))}"
+            ),
+            (
+                "revision",
+                $"{report.Revision}, {BackupText.Compaction(report.CompactRevision.Number)}, epoch {report.Epoch}"
+            ),
+            ("keys", $"{report.Backup.Keys}, {report.Records} records"),
+            ("settings", report.SettingsText)
         );
-        data.Fact(
-            "revision",
-            $"{report.Revision}, {BackupText.Compaction(report.CompactRevision.Number)}, epoch {report.Epoch}"
-        );
-        data.Fact("keys", $"{report.Backup.Keys}, {report.Records} records");
-        data.Fact("settings", report.SettingsText);
-    }
 }

@@ -10,19 +10,15 @@ internal static class SaveCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> file = new("file")
-        {
-            Description = "the file to write, s3://BUCKET/PREFIX/NAME, or - for standard output",
-        };
-        Option<bool> force = new("--force") { Description = "replace FILE if it exists" };
         Command command = new(
             "save",
             "Write the state of a member to a file, online; it is verified before it gets its name"
-        )
-        {
-            file,
-            force,
-        };
+        );
+        Argument<string> file = command.Argument<string>(
+            "file",
+            "the file to write, s3://BUCKET/PREFIX/NAME, or - for standard output"
+        );
+        Option<bool> force = command.Flag("--force", "replace FILE if it exists");
         BackupKeyOption key = new(command, "encrypt the backup with the newest key of this file");
         return common.SetAction(command, async (parsed, session) =>
         {

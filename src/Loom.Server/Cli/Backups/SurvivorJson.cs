@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Raft;
 using Loom.Store;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Backups;
 
@@ -48,22 +49,13 @@ internal static partial class SurvivorJson
     /// </summary>
     [JsonSourceGenerationOptions(
         PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
-        Converters = [typeof(HexNumber), typeof(HexMember), typeof(Word<MemberRole>), typeof(Word<PlacementGoal>)]
+        Converters = [typeof(HexadecimalId), typeof(HexMember), typeof(Word<MemberRole>), typeof(Word<PlacementGoal>)]
     )]
     [JsonSerializable(typeof(IReadOnlyList<LoomSurvivor>))]
     private sealed partial class Survivors : JsonSerializerContext;
 
     private sealed class Word<T>() : JsonStringEnumConverter<T>(JsonNamingPolicy.SnakeCaseLower)
         where T : struct, Enum;
-
-    private sealed class HexNumber : JsonConverter<ulong>
-    {
-        public override ulong Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
-            ulong.Parse(reader.GetString()!, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
-
-        public override void Write(Utf8JsonWriter writer, ulong value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(value.ToString("x", CultureInfo.InvariantCulture));
-    }
 
     private sealed class HexMember : JsonConverter<MemberId>
     {

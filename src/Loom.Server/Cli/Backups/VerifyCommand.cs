@@ -11,14 +11,14 @@ internal static class VerifyCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> path = new("directory") { Description = "the data directory of a member that does not run" };
         Command command = new(
             "verify",
             "Check every checksum of a data directory, and whether a member would start from it; exit code 1 if it is damaged"
-        )
-        {
-            path,
-        };
+        );
+        Argument<string> path = command.Argument<string>(
+            "directory",
+            "the data directory of a member that does not run"
+        );
         return common.SetLocalAction(command, (parsed, session) =>
         {
             string name = parsed.GetValue(path)!;

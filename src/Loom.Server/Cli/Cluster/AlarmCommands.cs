@@ -30,16 +30,9 @@ internal static class AlarmCommands
 
     private static Command Disarm(CommandLineOptions common)
     {
-        Argument<string?> kind = new("kind")
-        {
-            Arity = ArgumentArity.ZeroOrOne,
-            Description = "only these alarms; NOSPACE includes LOWDISK [all]",
-        };
+        Command command = new("disarm", "Disarm alarms, and list them; an alarm whose cause remains comes back");
+        Argument<string?> kind = command.Optional<string?>("kind", "only these alarms; NOSPACE includes LOWDISK [all]");
         kind.AcceptOnlyFromAmong("NOSPACE", "CORRUPT");
-        Command command = new("disarm", "Disarm alarms, and list them; an alarm whose cause remains comes back")
-        {
-            kind,
-        };
         return common.SetAction(command, async (parsed, session) =>
         {
             MemberReport status = await ReportCalls.FirstAsync(session);
@@ -85,7 +78,7 @@ internal static class AlarmCommands
         session.Data.Records(
             found,
             alarm => alarm,
-            items => new AlarmListOutput(items),
+            "alarms",
             ["ALARM", "MEMBER"],
             alarm => [alarm.Kind, alarm.Member ?? alarm.MemberId]
         );

@@ -9,17 +9,9 @@ internal static class CompactCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<long?> revision = new("revision")
-        {
-            Arity = ArgumentArity.ZeroOrOne,
-            Description = "the oldest revision that can still be read",
-        };
-        Option<bool> all = new("--all") { Description = "keep only the current revision" };
-        Command command = new("compact", "Drop the history before a revision, for good; current values stay")
-        {
-            revision,
-            all,
-        };
+        Command command = new("compact", "Drop the history before a revision, for good; current values stay");
+        Argument<long?> revision = command.Optional<long?>("revision", "the oldest revision that can still be read");
+        Option<bool> all = command.Flag("--all", "keep only the current revision");
         command.Aliases.Add("compaction");
         return common.SetAction(command, async (parsed, session) =>
         {

@@ -9,8 +9,6 @@ namespace Loom.Server.Cli.Cluster;
 
 internal sealed record SettingOutput(string Name, string Value, bool Shared, string Allowed) : IJsonOutput;
 
-internal sealed record SettingListOutput(IEnumerable<SettingOutput> Settings) : IJsonOutput;
-
 internal sealed record SettingChangeOutput(string Name, string Before, string After, string Effect, bool DryRun)
     : IJsonOutput;
 
@@ -45,13 +43,7 @@ internal static class ConfigCommands
             }
             else
             {
-                session.Data.Records(
-                    shown,
-                    Json,
-                    settings => new SettingListOutput(settings),
-                    ["NAME", "VALUE"],
-                    one => [one.Name, one.Value]
-                );
+                session.Data.Records(shown, Json, "settings", ["NAME", "VALUE"], one => [one.Name, one.Value]);
             }
 
             foreach (SettingValue own in shown.Where(one => !one.Shared))
@@ -67,19 +59,19 @@ internal static class ConfigCommands
     {
         Argument<string> name = new("name") { HelpName = "name", Description = string.Join(", ", Names) };
         name.CompletionSources.Add(Names);
-        Argument<string> value = new("value")
-        {
-            Description = string.Join('\n', SharedSetting.All.Select(one => $"{one.Name}: {one.Values}.")),
-        };
-        Option<bool> dryRun = new("--dry-run") { Description = "only say what the change would do" };
-        Option<string> risk = new("--accept-risk")
-        {
-            HelpName = "reason",
-            DefaultValueFactory = _ => "",
-            Description = "change the placement goal even if less may be lost afterwards; the reason is logged",
-        };
-        Command command = new("set", "Change a setting for all members; it overrules their flags") { name, value };
-        command.AddOptions([dryRun, risk]);
+        Command command = new("set", "Change a setting for all members; it overrules their flags");
+        command.Add(name);
+        Argument<string> value = command.Argument<string>(
+            "value",
+            string.Join('\n', SharedSetting.All.Select(one => $"{one.Name}: {one.Values}."))
+        );
+        Option<bool> dryRun = command.Flag("--dry-run", "only say what the change would do");
+        Option<string> risk = command.Option<string>(
+            "--accept-risk",
+            "change the placement goal even if less may be lost afterwards; the reason is logged",
+            helpName: "reason",
+            usual: ""
+        );
         return common.SetAction(command, async (parsed, session) =>
         {
             ChangeSettingRequest request = new()

@@ -12,8 +12,8 @@ internal static class LeadershipCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> named = new("member") { Description = "the voter that shall lead, name or id" };
-        Command command = new("transfer-leadership", "Make another voter the leader") { named };
+        Command command = new("transfer-leadership", "Make another voter the leader");
+        Argument<string> named = command.Argument<string>("member", "the voter that shall lead, name or id");
         return common.SetAction(command, async (parsed, session) =>
         {
             MemberReport status = await ReportCalls.FirstAsync(session);

@@ -28,11 +28,11 @@ internal sealed class MemberChangeCommand
             "make the change even if fewer datacenters or members may be lost afterwards; the reason is logged",
     };
 
-    public MemberChangeCommand(CommandLineOptions common, Command command, params Option[] own)
+    public MemberChangeCommand(CommandLineOptions common, Command command)
     {
         this.common = common;
         this.command = command;
-        command.AddOptions([.. own, dryRun, risk]);
+        command.AddOptions(dryRun, risk);
     }
 
     /// <summary>The changes follow from the members that there are. So a member that is behind must not list them.</summary>

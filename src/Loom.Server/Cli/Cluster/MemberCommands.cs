@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.AspNetCore.Admin;
 using Loom.Client.Protos.Admin;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Diagnosis;
@@ -46,27 +47,21 @@ internal static class MemberCommands
 
     private static Command Add(CommandLineOptions common)
     {
-        Argument<string> name = new("name") { Description = "its name, unique in the cluster" };
-        Option<string> datacenter = new("--datacenter")
-        {
-            DefaultValueFactory = _ => "",
-            Description = "where it stands (default: what the member says of itself)",
-        };
-        Option<bool> standby = new("--standby")
-        {
-            Description = "it serves reads, and votes only in place of a lost voter",
-        };
-        Option<bool> learner = new("--learner") { Description = "it does not vote until: loom member promote" };
-        Option<bool> wait = new("--wait")
-        {
-            Description = "then wait until it is started and has the data, 1h at most",
-        };
         Command command = new(
             "add",
             "Make a place for a new member; start it afterwards, and it becomes a voter once it has the data"
         );
-        command.Arguments.Add(name);
-        MemberChangeCommand change = new(common, command, Peers, datacenter, standby, learner, wait);
+        Argument<string> name = command.Argument<string>("name", "its name, unique in the cluster");
+        command.Add(Peers);
+        Option<string> datacenter = command.Option<string>(
+            "--datacenter",
+            "where it stands (default: what the member says of itself)",
+            usual: ""
+        );
+        Option<bool> standby = command.Flag("--standby", "it serves reads, and votes only in place of a lost voter");
+        Option<bool> learner = command.Flag("--learner", "it does not vote until: loom member promote");
+        Option<bool> wait = command.Flag("--wait", "then wait until it is started and has the data, 1h at most");
+        MemberChangeCommand change = new(common, command);
         change.SetAction(
             (parsed, _) =>
             {
@@ -81,17 +76,15 @@ internal static class MemberCommands
                 MemberChange added = new()
                 {
                     Kind = "add",
-                    Name = Listable("name", parsed.GetValue(name)!, "west2"),
-                    Datacenter = parsed.GetValue(datacenter) is { Length: > 0 } place
-                        ? Listable("datacenter", place, "west")
-                        : "",
+                    Name = parsed.GetValue(name),
+                    Datacenter = parsed.GetValue(datacenter),
                     Role =
                         parsed.GetValue(standby) ? "standby"
                         : parsed.GetValue(learner) ? "learner"
                         : "joining",
                     PeerUrls = { UrlsOf(parsed) },
                 };
-                return [added];
+                return [MemberChangeText.Checked(added)];
             },
             (parsed, members, token) => StartOf(parsed.GetValue(name)!, members, token),
             parsed => parsed.GetValue(wait) ? parsed.GetValue(name) : null
@@ -101,12 +94,12 @@ internal static class MemberCommands
 
     private static Command Each(CommandLineOptions common, string kind, string description)
     {
-        Argument<string[]> named = new("member")
-        {
-            Arity = ArgumentArity.OneOrMore,
-            Description = "names or ids, as loom member list shows them",
-        };
-        Command command = new(kind, description) { named };
+        Command command = new(kind, description);
+        Argument<string[]> named = command.Argument<string[]>(
+            "member",
+            "names or ids, as loom member list shows them",
+            ArgumentArity.OneOrMore
+        );
         new MemberChangeCommand(common, command).SetAction(
             (parsed, members) =>
                 [.. parsed.GetValue(named)!.Select(one => new MemberChange { Kind = kind, Id = members.Find(one).Id })]
@@ -116,9 +109,9 @@ internal static class MemberCommands
 
     private static Command Replace(CommandLineOptions common)
     {
-        Argument<string> old = new("old") { Description = "the voter that goes, name or id" };
-        Argument<string> successor = new("new") { Description = "the learner or standby that takes its place" };
-        Command command = new("replace", "Promote one member and remove another, in one step") { old, successor };
+        Command command = new("replace", "Promote one member and remove another, in one step");
+        Argument<string> old = command.Argument<string>("old", "the voter that goes, name or id");
+        Argument<string> successor = command.Argument<string>("new", "the learner or standby that takes its place");
         new MemberChangeCommand(common, command).SetAction(
             (parsed, members) =>
             {
@@ -147,43 +140,22 @@ internal static class MemberCommands
 
     private static Command Update(CommandLineOptions common)
     {
-        Argument<string> named = new("member") { Description = "name or id" };
-        Command command = new("update", "Say where the other members reach a member from now on") { named };
-        new MemberChangeCommand(common, command, Peers).SetAction(
+        Command command = new("update", "Say where the other members reach a member from now on");
+        Argument<string> named = command.Argument<string>("member", "name or id");
+        command.Add(Peers);
+        new MemberChangeCommand(common, command).SetAction(
             (parsed, members) =>
             {
                 MemberChange updated = new() { Kind = "update", Id = members.Find(parsed.GetValue(named)!).Id };
                 updated.PeerUrls.AddRange(UrlsOf(parsed));
-                return [updated];
+                return [MemberChangeText.Checked(updated)];
             }
         );
         return command;
     }
 
-    private static IReadOnlyList<string> UrlsOf(ParseResult parsed)
-    {
-        IReadOnlyList<string> urls = PeerUrl.CheckAll(Peers.Name, parsed.GetValue(Peers)!);
-        return urls.Count == 0
-                ? throw new ConfigurationException(
-                    $"{Peers.Name} names no URL",
-                    "write where the other members reach it, such as http://10.0.0.4:2380"
-                )
-            : urls.FirstOrDefault(url => new Uri(url).Host is "0.0.0.0" or "[::]") is { } wild
-                ? throw new ConfigurationException(
-                    $"no member can be reached at {wild}",
-                    "write its address as the other members see it, such as http://10.0.0.4:2380"
-                )
-            : urls;
-    }
-
-    /// <summary>A member is started with a list that holds its name and its datacenter.</summary>
-    private static string Listable(string what, string text, string example) =>
-        text.Length == 0 || text != text.Trim() || text.AsSpan().ContainsAny(",=@/")
-            ? throw CommandException.Usage(
-                $"the {what} '{text}' cannot stand in a list of members",
-                $"write one without , = @ / and without spaces around it, such as {example}"
-            )
-            : text;
+    private static IReadOnlyList<string> UrlsOf(ParseResult parsed) =>
+        PeerUrl.CheckAll(Peers.Name, parsed.GetValue(Peers)!);
 
     /// <summary>How the new member is started: a list with itself and the members that are there.</summary>
     private static string StartOf(string name, IReadOnlyList<ClusterMember> members, string token)

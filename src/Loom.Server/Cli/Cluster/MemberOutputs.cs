@@ -11,8 +11,6 @@ internal sealed record MemberOutput(
     IEnumerable<string> ClientUrls
 ) : IJsonOutput;
 
-internal sealed record MemberListOutput(IEnumerable<MemberOutput> Members) : IJsonOutput;
-
 internal sealed record PlanOutput(
     string Plan,
     IEnumerable<PlanCheckOutput> Answers,

@@ -14,17 +14,14 @@ internal static class MemberSync
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> list = new("list")
-        {
-            Description = "all members, as --initial-cluster takes them; their roles are ignored",
-        };
         Command command = new(
             "sync",
             "Add the missing members of a list as standbys, and remove all others; each datacenter keeps its votes"
-        )
-        {
-            list,
-        };
+        );
+        Argument<string> list = command.Argument<string>(
+            "list",
+            "all members, as --initial-cluster takes them; their roles are ignored"
+        );
         new MemberChangeCommand(common, command) { NeedsNewestMembers = true }.SetAction(
             (parsed, members) => Changes(InitialClusterText.Parse("the list", parsed.GetValue(list)!), members.All)
         );

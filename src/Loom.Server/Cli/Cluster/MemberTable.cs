@@ -18,7 +18,7 @@ internal static class MemberTable
                 member.PeerUrls,
                 member.ClientUrls
             ),
-            items => new MemberListOutput(items),
+            "members",
             ["ID", "NAME", "DATACENTER", "ROLE", "PEER URLS", "CLIENT URLS"],
             Row,
             isWide: true

@@ -22,13 +22,10 @@ internal sealed class MemberWait(CommandSession session, string name)
 
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> member = new("member") { Description = "name or id" };
         DurationOption limit = new("--for", "how long to wait at most", GoDuration.Write(DefaultLimit));
-        Command command = new("wait", "Wait until a member has caught up; exit code 9 if it does not in time")
-        {
-            member,
-            limit,
-        };
+        Command command = new("wait", "Wait until a member has caught up; exit code 9 if it does not in time");
+        Argument<string> member = command.Argument<string>("member", "name or id");
+        command.Add(limit);
         return common.SetAction(command, async (parsed, session) =>
         {
             ClusterMember ready = await new MemberWait(session, parsed.GetValue(member)!).RunAsync(limit.Read(parsed));

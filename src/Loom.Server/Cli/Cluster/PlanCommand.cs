@@ -13,19 +13,17 @@ internal static class PlanCommand
 
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> cluster = new("cluster")
-        {
-            Description = "voters in each datacenter, and standbys after a plus: east:1+1,west:1+1,south:1+1",
-        };
-        Option<string> goal = new("--placement-goal")
-        {
-            HelpName = "majority|two-datacenters",
-            DefaultValueFactory = _ => "majority",
-            Description = "what a write must survive",
-        };
         Command command = new("plan", "Say what a cluster could lose before you build or change it; asks no member");
-        command.Arguments.Add(cluster);
-        command.Options.Add(goal);
+        Argument<string> cluster = command.Argument<string>(
+            "cluster",
+            "voters in each datacenter, and standbys after a plus: east:1+1,west:1+1,south:1+1"
+        );
+        Option<string> goal = command.Option<string>(
+            "--placement-goal",
+            "what a write must survive",
+            helpName: "majority|two-datacenters",
+            usual: "majority"
+        );
         return common.SetLocalAction(command, (parsed, session) =>
         {
             PlannedDatacenter[] datacenters = Parse(parsed.GetValue(cluster)!);

@@ -4,36 +4,21 @@ using Loom.Store;
 namespace Loom.Server.Cli.Data;
 
 /// <summary>A change of a key. A delete has no value, and none of the numbers after it.</summary>
-internal sealed record ChangeOutput(
-    string Type,
-    long Revision,
-    string? Key,
-    byte[]? KeyBase64,
-    string? Value,
-    byte[]? ValueBase64,
-    long? CreateRevision,
-    long? ModRevision,
-    long? Version,
-    long? Lease,
-    PairOutput? Previous
-) : IJsonOutput
+internal readonly struct ChangeOutput(WatchEvent change) : IJsonOutput
 {
-    public static ChangeOutput Of(WatchEvent change)
-    {
-        PairOutput pair = PairOutput.Of(change.Pair);
-        PairOutput? put = EventText.IsPut(change) ? pair : null;
-        return new(
-            put is null ? "delete" : "put",
-            pair.ModRevision,
-            pair.Key,
-            pair.KeyBase64,
-            put?.Value,
-            put?.ValueBase64,
-            put?.CreateRevision,
-            put?.ModRevision,
-            put?.Version,
-            put?.Lease,
-            PairOutput.OrNull(change.Previous)
-        );
-    }
+    private readonly PairOutput pair = PairOutput.Of(change.Pair);
+
+    public string Type => Put is null ? "delete" : "put";
+    public long Revision => pair.ModRevision;
+    public string? Key => pair.Key;
+    public byte[]? KeyBase64 => pair.KeyBase64;
+    public string? Value => Put?.Value;
+    public byte[]? ValueBase64 => Put?.ValueBase64;
+    public long? CreateRevision => Put?.CreateRevision;
+    public long? ModRevision => Put?.ModRevision;
+    public long? Version => Put?.Version;
+    public long? Lease => Put?.Lease;
+    public PairOutput? Previous => PairOutput.OrNull(change.Previous);
+
+    private PairOutput? Put => EventText.IsPut(change) ? pair : null;
 }

@@ -61,7 +61,7 @@ internal sealed class DiffCommand
 
         if (session.Data.Mode == OutputMode.Json)
         {
-            session.Data.Json(new DiffOutput(older, newer, held.Select(change => DifferenceOutput.Of(change, brief))));
+            session.Data.Json(new DiffOutput(older, newer, held.Select(change => new DifferenceOutput(change, brief))));
         }
 
         if (!differs)
@@ -105,7 +105,7 @@ internal sealed class DiffCommand
         string key = DataWriter.Printable(change.Key);
         if (session.Data.IsJson)
         {
-            session.Data.Json(DifferenceOutput.Of(change, brief));
+            session.Data.Json(new DifferenceOutput(change, brief));
             return;
         }
 

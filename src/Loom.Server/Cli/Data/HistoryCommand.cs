@@ -17,15 +17,10 @@ internal static class HistoryCommand
 
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> key = new("key") { Description = "the key" };
-        Option<long?> limit = new("--limit") { Description = "at most this many changes [100]" };
-        Option<long?> revision = new("--rev") { Description = "only changes up to this revision" };
-        Command command = new("history", "Show the changes of a key, newest first; exit code 3 when there are none")
-        {
-            key,
-            limit,
-            revision,
-        };
+        Command command = new("history", "Show the changes of a key, newest first; exit code 3 when there are none");
+        Argument<string> key = command.Argument<string>("key", "the key");
+        Option<long?> limit = command.Option<long?>("--limit", "at most this many changes [100]");
+        Option<long?> revision = command.Option<long?>("--rev", "only changes up to this revision");
         return common.SetAction(command, async (parsed, session) =>
         {
             long most = OptionValues.Positive(parsed, limit) ?? 100;
@@ -83,8 +78,8 @@ internal static class HistoryCommand
     {
         session.Data.Records(
             [.. changes.Kept.Reverse()],
-            ChangeOutput.Of,
-            all => new HistoryOutput(changes.Compacted, changes.NewestLeftOut > 0, all),
+            change => new ChangeOutput(change),
+            "changes",
             ["REVISION", "CHANGE", "VERSION", "VALUE"],
             change =>
                 [
@@ -92,7 +87,8 @@ internal static class HistoryCommand
                     EventText.Kind(change),
                     change.Pair.Version.ToString(CultureInfo.InvariantCulture),
                     DataWriter.Printable(change.Pair.Value),
-                ]
+                ],
+            head: new HistoryOutput(changes.Compacted, changes.NewestLeftOut > 0)
         );
         if (changes.Kept.Count == 0)
         {

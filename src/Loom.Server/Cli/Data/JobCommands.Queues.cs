@@ -13,12 +13,9 @@ internal static partial class JobCommands
     private static Command Status(CommandLineOptions common)
     {
         Argument<string?> queue = SomeQueue();
-        Option<bool> workers = new("--workers") { Description = "list the workers, and not the counts" };
-        Command command = new("status", "Count the jobs of each queue by state, and show its pause and its limits")
-        {
-            queue,
-            workers,
-        };
+        Command command = new("status", "Count the jobs of each queue by state, and show its pause and its limits");
+        command.Add(queue);
+        Option<bool> workers = command.Flag("--workers", "list the workers, and not the counts");
         return OnQueues(common, command, queue, async (parsed, session, queues) =>
         {
             if (parsed.GetValue(workers))
@@ -27,7 +24,7 @@ internal static partial class JobCommands
                 foreach (LoomJobs each in queues)
                 {
                     IReadOnlyList<JobWorkerInfo> own = await each.ListWorkersAsync(session.CancellationToken);
-                    found.AddRange(own.Select(worker => WorkerOutput.Of(each.Name, worker)));
+                    found.AddRange(own.Select(worker => new WorkerOutput(each.Name, worker)));
                 }
 
                 JobTable.Write(session.Data, found);
@@ -37,7 +34,7 @@ internal static partial class JobCommands
             List<QueueOutput> all = [];
             foreach (LoomJobs each in queues)
             {
-                all.Add(QueueOutput.Of(each.Name, await each.GetStatusAsync(session.CancellationToken)));
+                all.Add(new QueueOutput(each.Name, await each.GetStatusAsync(session.CancellationToken)));
             }
 
             JobTable.Write(session.Data, all);
@@ -87,20 +84,12 @@ internal static partial class JobCommands
 
     private static Command Limit(CommandLineOptions common)
     {
-        Argument<string?> most = new("jobs")
-        {
-            Arity = ArgumentArity.ZeroOrOne,
-            Description = "how many run at once: a number from 1, or none",
-        };
-        Option<string?> rate = new("--rate") { Description = "how many begin in a period, such as 100/1m, or none" };
         Command command = new(
             "limit",
             "Limit how many jobs of a queue run at once, or how often they begin, over all servers"
-        )
-        {
-            most,
-            rate,
-        };
+        );
+        Argument<string?> most = command.Optional<string?>("jobs", "how many run at once: a number from 1, or none");
+        Option<string?> rate = command.Option<string?>("--rate", "how many begin in a period, such as 100/1m, or none");
         return Control(common, command, async (parsed, queue, token) =>
         {
             (string? jobs, string? often) = (parsed.GetValue(most), parsed.GetValue(rate));

@@ -61,14 +61,9 @@ internal static partial class JobCommands
     private static Command List(CommandLineOptions common)
     {
         Argument<string?> queue = SomeQueue();
-        Option<int> limit = new("--limit")
-        {
-            DefaultValueFactory = _ => DefaultLimit,
-            Description = "at most so many jobs; 0: all",
-        };
         Command command = new("list", "List jobs: in each queue the one that has changed last comes first") { queue };
         JobFilterOptions filter = new(command);
-        command.Add(limit);
+        Option<int> limit = command.Option<int>("--limit", "at most so many jobs; 0: all", usual: DefaultLimit);
         return OnQueues(common, command, queue, async (parsed, session, queues) =>
         {
             int most = parsed.GetValue(limit) is > 0 and < int.MaxValue and var given ? given : int.MaxValue - 1;
@@ -162,9 +157,9 @@ internal static partial class JobCommands
 
     private static Command Signal(CommandLineOptions common)
     {
-        Argument<string> name = new("name") { Description = "the signal's name" };
-        Argument<string> value = new("value") { Description = "its value, as JSON" };
-        Command command = new("signal", "Send a job the value that it awaits; the first value stands") { name, value };
+        Command command = new("signal", "Send a job the value that it awaits; the first value stands");
+        Argument<string> name = command.Argument<string>("name", "the signal's name");
+        Argument<string> value = command.Argument<string>("value", "its value, as JSON");
         return OnJob(common, command, writes: true, async (parsed, session, queue, id) =>
         {
             ReadOnlyMemory<byte> json = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(value));

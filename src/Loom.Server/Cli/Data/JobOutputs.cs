@@ -64,129 +64,75 @@ internal sealed record JobOutput(
 
 internal sealed record JobFailureOutput(int Attempt, string EndedAt, string Worker, string Error);
 
-internal sealed record JobBytesOutput(
-    string? Payload,
-    byte[]? PayloadBase64,
-    string? Progress,
-    byte[]? ProgressBase64,
-    string? Result,
-    byte[]? ResultBase64
-) : IJsonOutput
+internal readonly struct JobBytesOutput(JobDetails job) : IJsonOutput
 {
-    public static JobBytesOutput Of(
-        ReadOnlyMemory<byte> payload,
-        ReadOnlyMemory<byte> progress,
-        ReadOnlyMemory<byte> result
-    ) =>
-        new(
-            DataWriter.TryText(payload),
-            DataWriter.TryBinary(payload),
-            DataWriter.TryText(progress),
-            DataWriter.TryBinary(progress),
-            DataWriter.TryText(result),
-            DataWriter.TryBinary(result)
-        );
+    public string? Payload => DataWriter.TryText(job.Payload);
+    public byte[]? PayloadBase64 => DataWriter.TryBinary(job.Payload);
+    public string? Progress => DataWriter.TryText(job.Progress);
+    public byte[]? ProgressBase64 => DataWriter.TryBinary(job.Progress);
+    public string? Result => DataWriter.TryText(job.Result);
+    public byte[]? ResultBase64 => DataWriter.TryBinary(job.Result);
 }
 
-internal sealed record JobListOutput(bool More, IEnumerable<JobOutput> Jobs) : IJsonOutput;
+internal sealed record JobListOutput(bool More) : IJsonOutput;
 
 internal sealed record JobChangeOutput(bool Changed, long? Count = null) : IJsonOutput;
 
 internal sealed record JobStepsOutput(IEnumerable<JobStepOutput> Steps) : IJsonOutput;
 
-internal sealed record JobStepOutput(
-    string Name,
-    string Kind,
-    string State,
-    int Attempts,
-    string StartedAt,
-    double? Seconds,
-    string? DueAt,
-    string Undo,
-    string? UndoneAt,
-    string? Worker,
-    string? Queue,
-    string? Error,
-    string? Result,
-    byte[]? ResultBase64
-)
+internal readonly struct JobStepOutput(JobStep step)
 {
-    public static JobStepOutput Of(JobStep step) =>
-        new(
-            step.Name,
-            JobTable.Text(step.Kind),
-            JobTable.Text(step.State),
-            step.Attempts,
-            JobTable.Text(step.StartedAt),
-            (step.EndedAt - step.StartedAt)?.TotalSeconds,
-            JobTable.Text(step.DueAt),
-            JobTable.Text(step.Undo),
-            JobTable.Text(step.UndoneAt),
-            step.Worker,
-            step.Queue,
-            step.Error,
-            DataWriter.TryText(step.Result),
-            DataWriter.TryBinary(step.Result)
-        );
+    public string Name => step.Name;
+    public string Kind => JobTable.Text(step.Kind);
+    public string State => JobTable.Text(step.State);
+    public int Attempts => step.Attempts;
+    public string StartedAt => JobTable.Text(step.StartedAt);
+    public double? Seconds => (step.EndedAt - step.StartedAt)?.TotalSeconds;
+    public string? DueAt => JobTable.Text(step.DueAt);
+    public string Undo => JobTable.Text(step.Undo);
+    public string? UndoneAt => JobTable.Text(step.UndoneAt);
+    public string? Worker => step.Worker;
+    public string? Queue => step.Queue;
+    public string? Error => step.Error;
+    public string? Result => DataWriter.TryText(step.Result);
+    public byte[]? ResultBase64 => DataWriter.TryBinary(step.Result);
 }
 
-internal sealed record WorkerOutput(
-    string Queue,
-    string Name,
-    string? Process,
-    string? Datacenter,
-    string? Version,
-    IReadOnlyList<string>? Kinds
-) : IJsonOutput
+internal readonly struct WorkerOutput(string queue, JobWorkerInfo worker) : IJsonOutput
 {
-    public static WorkerOutput Of(string queue, JobWorkerInfo worker) =>
-        new(queue, worker.Name, worker.Process, worker.Datacenter, worker.Version, worker.Kinds);
+    public string Queue => queue;
+    public string Name => worker.Name;
+    public string? Process => worker.Process;
+    public string? Datacenter => worker.Datacenter;
+    public string? Version => worker.Version;
+    public IReadOnlyList<string>? Kinds => worker.Kinds;
 }
-
-internal sealed record WorkerListOutput(IEnumerable<WorkerOutput> Workers) : IJsonOutput;
 
 internal sealed record JobPurgeOutput(long Removed) : IJsonOutput;
 
-internal sealed record QueueOutput(
-    string Queue,
-    long Waiting,
-    long Running,
-    long Done,
-    long Dead,
-    long Cancelled,
-    bool Paused,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] int? Limit,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Rate
-) : IJsonOutput
+internal readonly struct QueueOutput(string queue, JobQueueStatus status) : IJsonOutput
 {
-    public static QueueOutput Of(string queue, JobQueueStatus status) =>
-        new(
-            queue,
-            status.Waiting,
-            status.Running,
-            status.Done,
-            status.Dead,
-            status.Cancelled,
-            status.IsPaused,
-            status.Limit,
-            status.Rate is { } rate ? $"{rate.Count}/{GoDuration.Write(rate.Period)}" : null
-        );
+    public string Queue => queue;
+    public long Waiting => status.Waiting;
+    public long Running => status.Running;
+    public long Done => status.Done;
+    public long Dead => status.Dead;
+    public long Cancelled => status.Cancelled;
+    public bool Paused => status.IsPaused;
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
+    public int? Limit => status.Limit;
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
+    public string? Rate => status.Rate is { } rate ? $"{rate.Count}/{GoDuration.Write(rate.Period)}" : null;
 }
 
-internal sealed record QueueListOutput(IEnumerable<QueueOutput> Queues) : IJsonOutput;
-
-internal sealed record ScheduleOutput(string Queue, string Name, string Cron, string TimeZone, string Next, bool Paused)
-    : IJsonOutput
+internal readonly struct ScheduleOutput(string queue, JobSchedule schedule) : IJsonOutput
 {
-    public static ScheduleOutput Of(string queue, JobSchedule schedule) =>
-        new(
-            queue,
-            schedule.Name,
-            schedule.Cron,
-            schedule.Options.TimeZone,
-            JobTable.Text(schedule.Next),
-            schedule.IsPaused
-        );
+    public string Queue => queue;
+    public string Name => schedule.Name;
+    public string Cron => schedule.Cron;
+    public string TimeZone => schedule.Options.TimeZone;
+    public string Next => JobTable.Text(schedule.Next);
+    public bool Paused => schedule.IsPaused;
 }
-
-internal sealed record ScheduleListOutput(IEnumerable<ScheduleOutput> Schedules) : IJsonOutput;

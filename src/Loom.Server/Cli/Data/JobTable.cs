@@ -13,63 +13,48 @@ internal static class JobTable
 
     public static string Text(Enum value) => value.ToString().ToLowerInvariant();
 
-    public static void Write(DataWriter data, IReadOnlyList<JobInfo> jobs, bool more)
-    {
-        if (data.IsJson)
-        {
-            data.JsonList(jobs.Select(JobOutput.Of), items => new JobListOutput(more, items));
-        }
-        else
-        {
-            data.Table(
-                ["QUEUE", "ID", "STATE", "ATTEMPTS", "PRIORITY", "DUE", "WORKER", "ERROR", "KIND", "WAITS FOR"],
-                [.. jobs.Select(Row)],
-                isWide: true
-            );
-        }
-    }
+    public static void Write(DataWriter data, IReadOnlyList<JobInfo> jobs, bool more) =>
+        data.Records(
+            jobs,
+            JobOutput.Of,
+            "jobs",
+            ["QUEUE", "ID", "STATE", "ATTEMPTS", "PRIORITY", "DUE", "WORKER", "ERROR", "KIND", "WAITS FOR"],
+            Row,
+            isWide: true,
+            showsEmptyTable: true,
+            new JobListOutput(more)
+        );
 
-    public static void Write(DataWriter data, IReadOnlyList<QueueOutput> queues)
-    {
-        if (data.IsJson)
-        {
-            data.JsonList(queues, items => new QueueListOutput(items));
-            return;
-        }
-
-        data.Table(
+    public static void Write(DataWriter data, IReadOnlyList<QueueOutput> queues) =>
+        data.Records(
+            queues,
+            queue => queue,
+            "queues",
             ["QUEUE", "WAITING", "RUNNING", "DONE", "DEAD", "CANCELLED", "STATUS", "LIMIT", "RATE"],
-            [.. queues.Select(Row)]
+            Row,
+            showsEmptyTable: true
         );
-    }
 
-    public static void Write(DataWriter data, IReadOnlyList<WorkerOutput> workers)
-    {
-        if (data.IsJson)
-        {
-            data.JsonList(workers, items => new WorkerListOutput(items));
-            return;
-        }
-
-        data.Table(
+    public static void Write(DataWriter data, IReadOnlyList<WorkerOutput> workers) =>
+        data.Records(
+            workers,
+            worker => worker,
+            "workers",
             ["QUEUE", "NAME", "PROCESS", "DATACENTER", "VERSION", "KINDS"],
-            [.. workers.Select(Row)],
-            isWide: true
+            Row,
+            isWide: true,
+            showsEmptyTable: true
         );
-    }
 
     public static void Write(DataWriter data, JobDetails job, IReadOnlyList<JobStep> steps)
     {
         JobInfo info = job.Info;
-        ReadOnlyMemory<byte> payload = job.Payload;
-        ReadOnlyMemory<byte> progress = job.Progress;
-        ReadOnlyMemory<byte> result = job.Result;
         if (data.IsJson)
         {
             data.Json(
                 JobOutput.Of(info),
-                JobBytesOutput.Of(payload, progress, result),
-                new JobStepsOutput(steps.Select(JobStepOutput.Of))
+                new JobBytesOutput(job),
+                new JobStepsOutput(steps.Select(one => new JobStepOutput(one)))
             );
             return;
         }
@@ -94,45 +79,33 @@ internal static class JobTable
             ("ended", Text(info.EndedAt)),
             ("worker", Printable(info.Worker)),
             .. info.Failures.Select(one => ("failure", Failure(one))),
-            ("payload", DataWriter.Printable(payload)),
-            ("progress", DataWriter.Printable(progress)),
-            ("result", DataWriter.Printable(result)),
+            ("payload", DataWriter.Printable(job.Payload)),
+            ("progress", DataWriter.Printable(job.Progress)),
+            ("result", DataWriter.Printable(job.Result)),
             .. Lines(info.Error).Select(line => ("error", Printable(line))),
             .. steps.Select(step => (Text(step.Kind), Step(step))),
         ];
         foreach ((string name, string? text) in facts.Where(fact => fact.Text?.Length > 0))
         {
-            data.Fact(name, text!);
+            data.Fact(name, text);
         }
     }
 
-    public static void Write(DataWriter data, IReadOnlyList<(string Queue, JobSchedule Schedule)> schedules)
-    {
-        if (data.IsJson)
-        {
-            data.JsonList(
-                schedules.Select(each => ScheduleOutput.Of(each.Queue, each.Schedule)),
-                items => new ScheduleListOutput(items)
-            );
-            return;
-        }
-
-        data.Table(
+    public static void Write(DataWriter data, IReadOnlyList<(string Queue, JobSchedule Schedule)> schedules) =>
+        data.Records(
+            [.. schedules.Select(each => new ScheduleOutput(each.Queue, each.Schedule))],
+            schedule => schedule,
+            "schedules",
             ["QUEUE", "NAME", "CRON", "TIME ZONE", "NEXT"],
-            [
-                .. schedules.Select(each =>
-                    (IReadOnlyList<string>)
-                        [
-                            Printable(each.Queue),
-                            Printable(each.Schedule.Name),
-                            Printable(each.Schedule.Cron),
-                            Printable(each.Schedule.Options.TimeZone),
-                            each.Schedule.IsPaused ? "paused" : Text(each.Schedule.Next),
-                        ]
-                ),
-            ]
+            Row,
+            showsEmptyTable: true
         );
-    }
+
+    private static IReadOnlyList<string> Row(ScheduleOutput one) =>
+        Array.ConvertAll<string, string>(
+            [one.Queue, one.Name, one.Cron, one.TimeZone, one.Paused ? "paused" : one.Next],
+            Printable
+        );
 
     private static IReadOnlyList<string> Row(JobInfo job)
     {

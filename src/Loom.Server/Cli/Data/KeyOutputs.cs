@@ -6,6 +6,6 @@ internal sealed record PutOutput(long Revision, PairOutput? Previous) : IJsonOut
 
 internal sealed record DeleteOutput(long Revision, long Deleted, IEnumerable<PairOutput>? Previous) : IJsonOutput;
 
-internal sealed record RangeOutput(long Revision, long Count, bool More, IEnumerable<PairOutput> Kvs) : IJsonOutput;
+internal sealed record RangeOutput(long Revision, long Count, bool More) : IJsonOutput;
 
 internal sealed record CountOutput(long Count) : IJsonOutput;

@@ -108,7 +108,8 @@ internal static class KvCommands
         {
             data.JsonList(
                 response.Pairs.Select(pair => PairOutput.Of(pair, request.KeysOnly)),
-                pairs => new RangeOutput(response.Revision.Number, response.Count, response.More, pairs)
+                "kvs",
+                new RangeOutput(response.Revision.Number, response.Count, response.More)
             );
         }
         else if (request.CountOnly)

@@ -32,8 +32,8 @@ internal static class LeaseCommands
 
     private static Command Grant(CommandLineOptions common)
     {
-        Argument<string> time = new("ttl") { Description = "its time to live: a duration such as 60s or 5m" };
-        Command command = new("grant", "Grant a lease, and show its id") { time };
+        Command command = new("grant", "Grant a lease, and show its id");
+        Argument<string> time = command.Argument<string>("ttl", "its time to live: a duration such as 60s or 5m");
         return common.SetAction(command, async (parsed, session) =>
         {
             TimeSpan asked = TimeSpan.FromSeconds(OptionValues.Seconds("the time to live", parsed.GetValue(time)!));
@@ -56,8 +56,8 @@ internal static class LeaseCommands
 
     private static Command List(CommandLineOptions common)
     {
-        Option<long?> limit = new("--limit") { Description = "at most this many [1000]" };
-        Command command = new("list", "List the leases: id, seconds left, seconds granted") { limit };
+        Command command = new("list", "List the leases: id, seconds left, seconds granted");
+        Option<long?> limit = command.Option<long?>("--limit", "at most this many [1000]");
         return common.SetAction(command, async (parsed, session) =>
         {
             int most = (int)Math.Min(OptionValues.Positive(parsed, limit) ?? 1000, int.MaxValue);
@@ -69,7 +69,7 @@ internal static class LeaseCommands
             session.Data.Records(
                 leases,
                 lease => new LeaseOutput(LeaseText.Of(lease.Id), Seconds(lease.Remaining), Seconds(lease.Granted)),
-                items => new LeaseListOutput(items),
+                "leases",
                 ["ID", "SECONDS LEFT", "GRANTED"],
                 lease => [LeaseText.Of(lease.Id), Number(Seconds(lease.Remaining)), Number(Seconds(lease.Granted))]
             );
@@ -90,32 +90,22 @@ internal static class LeaseCommands
             throw NotFound(id);
         }
 
-        if (session.Data.IsJson)
-        {
-            session.Data.Json(
-                new LeaseOutput(
-                    LeaseText.Of(id),
-                    Seconds(lease.Remaining),
-                    Seconds(lease.Granted),
-                    lease.Keys.Select(key => KeyOutput.Of(key))
-                )
-            );
-            return;
-        }
-
-        session.Data.Fact("id", LeaseText.Of(id));
-        session.Data.Fact("ttl", Number(Seconds(lease.Remaining)));
-        session.Data.Fact("granted", Number(Seconds(lease.Granted)));
-        foreach (ReadOnlyMemory<byte> key in lease.Keys)
-        {
-            session.Data.Fact("key", DataWriter.Printable(key));
-        }
+        (long left, long granted) = (Seconds(lease.Remaining), Seconds(lease.Granted));
+        session.Data.Facts(
+            new LeaseOutput(LeaseText.Of(id), left, granted, lease.Keys.Select(key => KeyOutput.Of(key))),
+            [
+                ("id", LeaseText.Of(id)),
+                ("ttl", Number(left)),
+                ("granted", Number(granted)),
+                .. lease.Keys.Select(key => ("key", DataWriter.Printable(key))),
+            ]
+        );
     }
 
     private static Command KeepAlive(CommandLineOptions common)
     {
-        Option<bool> once = new("--once") { Description = "renew it once, and end" };
-        Command command = new("keep-alive", "Renew a lease until interrupted; exit code 3 when it has ended") { once };
+        Command command = new("keep-alive", "Renew a lease until interrupted; exit code 3 when it has ended");
+        Option<bool> once = command.Flag("--once", "renew it once, and end");
         return WithId(common, command, async (parsed, session, id) =>
         {
             LeaseRenewal lease = await session.Client.ReadAsync(store =>

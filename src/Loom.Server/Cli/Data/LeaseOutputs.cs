@@ -7,8 +7,6 @@ namespace Loom.Server.Cli.Data;
 internal sealed record LeaseOutput(string Id, long Ttl, long? GrantedTtl = null, IEnumerable<KeyOutput>? Keys = null)
     : IJsonOutput;
 
-internal sealed record LeaseListOutput(IEnumerable<LeaseOutput> Leases) : IJsonOutput;
-
 internal sealed record RevokeOutput(string Id, long Revision) : IJsonOutput;
 
 internal sealed record LockOutput(string Key, long Revision, string Lease) : IJsonOutput
@@ -18,5 +16,3 @@ internal sealed record LockOutput(string Key, long Revision, string Lease) : IJs
 }
 
 internal sealed record HeldLockOutput(string Name, string Lease, long Revision, long Ttl, int Waiters) : IJsonOutput;
-
-internal sealed record LockListOutput(IEnumerable<HeldLockOutput> Locks) : IJsonOutput;

@@ -8,24 +8,20 @@ internal static class LockCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> name = new("name") { Description = "the lock; etcdctl lock and LoomLock share its queue" };
-        Option<string> time = new("--ttl")
-        {
-            HelpName = "duration",
-            DefaultValueFactory = _ => "10s",
-            Description = "how long the lock outlives a holder that has failed",
-        };
         DurationOption wait = new(
             "--wait",
             "give up with exit code 75 if the lock is not free within this time; 0: at once [no limit]"
         );
-        Command command = new("lock", "Run a command while holding a lock; exit code 76 when the lock is lost")
-        {
-            name,
-            time,
-            wait,
-            LockListCommand.Create(common),
-        };
+        Command command = new("lock", "Run a command while holding a lock; exit code 76 when the lock is lost");
+        Argument<string> name = command.Argument<string>("name", "the lock; etcdctl lock and LoomLock share its queue");
+        Option<string> time = command.Option<string>(
+            "--ttl",
+            "how long the lock outlives a holder that has failed",
+            helpName: "duration",
+            usual: "10s"
+        );
+        command.Add(wait);
+        command.Add(LockListCommand.Create(common));
         new TrailingCommand("runs under the lock; without one, the lock is held until loom is interrupted").AddTo(
             command
         );

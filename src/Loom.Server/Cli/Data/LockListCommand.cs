@@ -30,7 +30,7 @@ internal static class LockListCommand
             session.Data.Records(
                 locks,
                 held => held,
-                all => new LockListOutput(all),
+                "locks",
                 ["NAME", "LEASE", "REVISION", "SECONDS LEFT", "WAITERS"],
                 held => [held.Name, held.Lease, Number(held.Revision), Number(held.Ttl), Number(held.Waiters)]
             );

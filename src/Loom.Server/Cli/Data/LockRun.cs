@@ -112,15 +112,7 @@ internal sealed class LockRun(CommandSession session, string name, Executable? p
     {
         LockHold hold = LockHold.Of(handle);
         LockOutput claim = LockOutput.Of(handle);
-        if (session.Data.IsJson)
-        {
-            session.Data.Json(claim);
-        }
-        else
-        {
-            session.Data.Line($"{claim.Key}\t{claim.Revision}");
-        }
-
+        session.Data.LineOrJson($"{claim.Key}\t{claim.Revision}", claim);
         await session.Context.Output.FlushAsync(CancellationToken.None);
         return await hold.WaitAsync(Task.Delay(Timeout.Infinite, signals.Stop)) is { } loss
             ? throw Lost(loss, "stop the work that needs the lock")

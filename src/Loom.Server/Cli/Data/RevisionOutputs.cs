@@ -2,24 +2,15 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Data;
 
-internal sealed record HistoryOutput(long CompactRevision, bool More, IEnumerable<ChangeOutput> Changes) : IJsonOutput;
+internal sealed record HistoryOutput(long CompactRevision, bool More) : IJsonOutput;
 
 internal sealed record DiffOutput(long From, long To, IEnumerable<DifferenceOutput> Changes) : IJsonOutput;
 
-internal sealed record DifferenceOutput(
-    string Change,
-    string? Key,
-    byte[]? KeyBase64,
-    PairOutput? Before,
-    PairOutput? After
-) : IJsonOutput
+internal readonly struct DifferenceOutput(KeyChange change, bool brief) : IJsonOutput
 {
-    public static DifferenceOutput Of(KeyChange change, bool brief) =>
-        new(
-            change.Kind,
-            DataWriter.TryText(change.Key),
-            DataWriter.TryBinary(change.Key),
-            PairOutput.OrNull(change.Before, brief),
-            PairOutput.OrNull(change.After, brief)
-        );
+    public string Change => change.Kind;
+    public string? Key => DataWriter.TryText(change.Key);
+    public byte[]? KeyBase64 => DataWriter.TryBinary(change.Key);
+    public PairOutput? Before => PairOutput.OrNull(change.Before, brief);
+    public PairOutput? After => PairOutput.OrNull(change.After, brief);
 }

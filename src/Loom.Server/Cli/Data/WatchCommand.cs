@@ -117,7 +117,7 @@ internal sealed class WatchCommand
         }
         else if (session.Data.IsJson)
         {
-            session.Data.Json(ChangeOutput.Of(change));
+            session.Data.Json(new ChangeOutput(change));
         }
         else
         {

@@ -13,28 +13,21 @@ internal static class AuditCommand
     public static Command Create(CommandLineOptions common, CommandContext context)
     {
         Option<bool> follow = new("--follow", "-f") { Description = "wait for more changes at the end" };
-        Option<string?> since = new("--since") { HelpName = "time", Description = SinceOption.Help };
-        Option<string?> after = new("--after")
-        {
-            HelpName = "cursor",
-            Description = "begin behind the record with this cursor; empty: at the start",
-        };
-        Option<string?> by = new("--by")
-        {
-            HelpName = "user",
-            Description = "only the changes that this user made (--user says who asks)",
-        };
-        Option<string?> prefix = new("--prefix") { HelpName = "text", Description = "only keys that begin with it" };
-        Option<bool> local = new("--local") { Description = "read what the member has, without a quorum" };
-        Command command = new("audit", "Show who changed what; -o jsonl writes lines for a log shipper")
-        {
-            follow,
-            since,
-            after,
-            by,
-            prefix,
-            local,
-        };
+        Command command = new("audit", "Show who changed what; -o jsonl writes lines for a log shipper");
+        command.Add(follow);
+        Option<string?> since = command.Option<string?>("--since", SinceOption.Help, helpName: "time");
+        Option<string?> after = command.Option<string?>(
+            "--after",
+            "begin behind the record with this cursor; empty: at the start",
+            helpName: "cursor"
+        );
+        Option<string?> by = command.Option<string?>(
+            "--by",
+            "only the changes that this user made (--user says who asks)",
+            helpName: "user"
+        );
+        Option<string?> prefix = command.Option<string?>("--prefix", "only keys that begin with it", helpName: "text");
+        Option<bool> local = command.Flag("--local", "read what the member has, without a quorum");
         return common.SetAction(command, (parsed, session) => RunAsync(
                 session,
                 context.Output,
@@ -59,7 +52,7 @@ internal static class AuditCommand
         {
             foreach (AuditEntry record in response.Records)
             {
-                session.Data.LineOrJson(Line(record), AuditOutput.Of(record));
+                session.Data.LineOrJson(Line(record), new AuditOutput(record));
             }
 
             await output.FlushAsync(CancellationToken.None);

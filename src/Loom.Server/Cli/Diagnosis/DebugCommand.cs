@@ -13,28 +13,23 @@ internal static class DebugCommand
 
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string[]> directories = new("directories")
-        {
-            Arity = ArgumentArity.ZeroOrMore,
-            Description = "data directories of stopped members; without any, the running cluster is asked",
-        };
-        Option<string?> file = new("--file")
-        {
-            HelpName = "file",
-            Description = "the archive to write [loom-debug-TIME.tar.gz]",
-        };
-        Option<bool> force = new("--force") { Description = "replace the file if it exists" };
         DurationOption wait = DoctorCommand.WaitOption(UsualWait);
         Command collect = new(
             "collect",
             "Write one archive for a bug report, without keys, values or secrets; exit code 9 if no member gave facts"
-        )
-        {
-            directories,
-            file,
-            force,
-            wait,
-        };
+        );
+        Argument<string[]> directories = collect.Argument<string[]>(
+            "directories",
+            "data directories of stopped members; without any, the running cluster is asked",
+            ArgumentArity.ZeroOrMore
+        );
+        Option<string?> file = collect.Option<string?>(
+            "--file",
+            "the archive to write [loom-debug-TIME.tar.gz]",
+            helpName: "file"
+        );
+        Option<bool> force = collect.Flag("--force", "replace the file if it exists");
+        collect.Add(wait);
         common.SetAction(collect, async (parsed, session) =>
         {
             DateTimeOffset now = DateTimeOffset.UtcNow;
@@ -107,18 +102,9 @@ internal static class DebugCommand
         }
     }
 
-    private static void Tell(DataWriter data, string path, ReportArchive archive)
-    {
-        if (data.IsJson)
-        {
-            data.Json(new ReportOutput(path, archive.Files, archive.Missing));
-            return;
-        }
-
-        data.Fact("file", path);
-        foreach (string missing in archive.Missing)
-        {
-            data.Fact("missing", missing);
-        }
-    }
+    private static void Tell(DataWriter data, string path, ReportArchive archive) =>
+        data.Facts(
+            new ReportOutput(path, archive.Files, archive.Missing),
+            [("file", path), .. archive.Missing.Select(missing => ("missing", missing))]
+        );
 }

@@ -88,6 +88,6 @@ internal static class DirectoryReport
     private static void AddEvents(ReportArchive archive, string folder, string directory) =>
         archive.Add(
             $"{folder}/events.txt",
-            EventLines.Of(LoomDirectory.ReadEvents(directory).Select(InspectionService.Describe))
+            EventLines.Of(LoomDirectory.ReadEvents(directory).Select(EventsService.Describe))
         );
 }

@@ -12,21 +12,20 @@ internal static class DoctorCommand
     public static Command Create(CommandLineOptions common)
     {
         DurationOption wait = WaitOption(DoctorRpc.UsualWait);
-        Option<string[]> ignore = new("--ignore")
-        {
-            HelpName = "code,...",
-            Description = "findings to leave out, also of the exit code (loom explain lists the codes)",
-        };
-        Option<bool> hashes = new("--hashes")
-        {
-            Description =
-                "only compare the members' keys, which reads them all; exit code 9 if they differ, 8 if some cannot be compared",
-        };
         Command command = new(
             "doctor",
             "Examine disks, clocks, links, limits and certificates of all members; exit code 8 for a warning, 9 for a critical finding"
         );
-        command.AddOptions(wait, ignore, hashes);
+        command.Add(wait);
+        Option<string[]> ignore = command.Option<string[]>(
+            "--ignore",
+            "findings to leave out, also of the exit code (loom explain lists the codes)",
+            helpName: "code,..."
+        );
+        Option<bool> hashes = command.Flag(
+            "--hashes",
+            "only compare the members' keys, which reads them all; exit code 9 if they differ, 8 if some cannot be compared"
+        );
         return common.SetAction(command, async (parsed, session) =>
         {
             if (parsed.GetValue(hashes))

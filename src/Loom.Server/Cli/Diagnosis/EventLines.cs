@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.AspNetCore.Admin;
 using Loom.Client.Protos.Admin;
 
 namespace Loom.Server.Cli.Diagnosis;
@@ -11,17 +12,20 @@ internal static class EventLines
 {
     public const string LeftOut = "(text left out: it may name a key or a user)";
 
-    public static string Of(IEnumerable<CollectedEvent> events) =>
+    public static string Of(IEnumerable<MemberEvent> events) =>
         string.Concat(
             events.Select(one =>
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{DateTimeOffset.FromUnixTimeMilliseconds(one.UnixMilliseconds):yyyy-MM-ddTHH:mm:ss.fffZ}\t{one.Member}\t{one.Level}\t{one.Id}\t{one.Name}\t{TextOf(one)}\n"
+                    $"{UnixMicros.ToTime(one.TimeMicros):yyyy-MM-ddTHH:mm:ss.fffZ}\t{one.Member}\t{LevelOf(one)}\t{one.Id}\t{one.Name}\t{TextOf(one)}\n"
                 )
             )
         );
 
-    private static string TextOf(CollectedEvent one) =>
+    /// <summary>As docs/reference/logging.md writes it.</summary>
+    private static string LevelOf(MemberEvent one) => CultureInfo.InvariantCulture.TextInfo.ToTitleCase(one.Level);
+
+    private static string TextOf(MemberEvent one) =>
         IsHarmless(one.Id) && !QuotesToken(one.Text) ? one.Text.ReplaceLineEndings(" ") : LeftOut;
 
     /// <summary>Consensus, the store's own tasks and records, changes of the status, backups, TLS files, and connections.</summary>

@@ -10,16 +10,8 @@ internal static class EventsCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Option<string> since = new("--since")
-        {
-            DefaultValueFactory = _ => "24h",
-            HelpName = "time",
-            Description = SinceOption.Help,
-        };
-        Command command = new("events", "Show elections, lost members, alarms and other events of all members")
-        {
-            since,
-        };
+        Command command = new("events", "Show elections, lost members, alarms and other events of all members");
+        Option<string> since = command.Option<string>("--since", SinceOption.Help, helpName: "time", usual: "24h");
         return common.SetAction(command, async (parsed, session) =>
         {
             ListEventsRequest request = new() { SinceMicros = SinceOption.Parse(parsed.GetValue(since)!) };
@@ -35,7 +27,7 @@ internal static class EventsCommand
     {
         if (session.Data.IsJson)
         {
-            session.Data.JsonList(events.Select(EventOutput.Of), items => new EventListOutput(items));
+            session.Data.JsonList(events.Select(one => new EventOutput(one)), "events");
         }
         else if (events.Count == 0)
         {

@@ -5,47 +5,32 @@ using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Diagnosis;
 
-internal sealed record AuditOutput(
-    string Cursor,
-    string Time,
-    long ClusterTimeMicros,
-    long Revision,
-    string Actor,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? User,
-    string Operation,
-    NamedValues Details,
-    IEnumerable<KeyOutput> Keys
-) : IJsonOutput
+internal readonly struct AuditOutput(AuditEntry record) : IJsonOutput
 {
-    public static AuditOutput Of(AuditEntry record) =>
-        new(
-            record.Cursor,
-            SinceOption.Text(record.TimeMicros),
-            record.ClusterTimeMicros,
-            record.Revision,
-            record.Actor,
-            DataWriter.NullIfEmpty(record.User),
-            record.Operation,
-            new NamedValues(record.Details.Select(detail => (detail.Name, JsonValue.Create(detail.Text)))),
-            [
-                .. record.Written.Select(key => KeyOutput.Of(key.Memory, "put")),
-                .. record.Deleted.Select(key => KeyOutput.Of(key.Memory, "delete")),
-            ]
-        );
+    public string Cursor => record.Cursor;
+    public string Time => SinceOption.Text(record.TimeMicros);
+    public long ClusterTimeMicros => record.ClusterTimeMicros;
+    public long Revision => record.Revision;
+    public string Actor => record.Actor;
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
+    public string? User => DataWriter.NullIfEmpty(record.User);
+    public string Operation => record.Operation;
+    public NamedValues Details => new(record.Details.Select(detail => (detail.Name, JsonValue.Create(detail.Text))));
+    public IEnumerable<KeyOutput> Keys =>
+        [
+            .. record.Written.Select(key => KeyOutput.Of(key.Memory, "put")),
+            .. record.Deleted.Select(key => KeyOutput.Of(key.Memory, "delete")),
+        ];
 }
 
-internal sealed record EventOutput(
-    string Time,
-    string Member,
-    string Datacenter,
-    string Level,
-    int Id,
-    string Name,
-    string Text
-) : IJsonOutput
+internal readonly struct EventOutput(MemberEvent one) : IJsonOutput
 {
-    public static EventOutput Of(MemberEvent one) =>
-        new(SinceOption.Text(one.TimeMicros), one.Member, one.Datacenter, one.Level, one.Id, one.Name, one.Text);
+    public string Time => SinceOption.Text(one.TimeMicros);
+    public string Member => one.Member;
+    public string Datacenter => one.Datacenter;
+    public string Level => one.Level;
+    public int Id => one.Id;
+    public string Name => one.Name;
+    public string Text => one.Text;
 }
-
-internal sealed record EventListOutput(IEnumerable<EventOutput> Events) : IJsonOutput;

@@ -29,7 +29,7 @@ internal static class HashComparison
         session.Data.Records(
             hashes,
             hash => hash,
-            items => new HashListOutput(items),
+            "members",
             ["MEMBER", "REVISION", "COMPACTED", "HASH"],
             hash => [hash.Member, $"{hash.Revision}", $"{hash.CompactedRevision}", hash.Hash ?? hash.Problem!]
         );

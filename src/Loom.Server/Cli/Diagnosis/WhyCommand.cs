@@ -1,7 +1,9 @@
 using System.CommandLine;
+using Loom.AspNetCore.Admin;
 using Loom.Client.Protos.Admin;
 using Loom.Server.Errors;
 using Loom.Store;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
@@ -10,32 +12,35 @@ internal static class WhyCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Option<int> limit = new("--limit")
-        {
-            Description = $"how many writes to explain, at most {SlowWrites.MaxCount}",
-            DefaultValueFactory = _ => 3,
-        };
-        Option<string> since = new("--since")
-        {
-            HelpName = "time",
-            Description = SinceOption.Help + "; at most 1h ago",
-            DefaultValueFactory = _ => "1h",
-        };
-        Command command = new("why", "Explain the slowest writes of the last hour, and say what to do")
-        {
-            limit,
-            since,
-        };
+        Command command = new("why", "Explain the slowest writes of the last hour, and say what to do");
+        Option<int> limit = command.Option<int>(
+            "--limit",
+            $"how many writes to explain, at most {SlowWrites.MaxCount}",
+            usual: 3
+        );
+        Option<string> since = command.Option<string>(
+            "--since",
+            SinceOption.Help + "; at most 1h ago",
+            helpName: "time",
+            usual: "1h"
+        );
         return common.SetAction(command, async (parsed, session) =>
         {
             string period = parsed.GetValue(since)!;
             SlowestWritesRequest request = Request(parsed.GetValue(limit), period);
-            SlowestWritesResponse slow = await session.Client.ReadAsync(
+            SlowestWritesResponse response = await session.Client.ReadAsync(
                 (invoker, options) => new Writes.WritesClient(invoker).SlowestAsync(request, options)
             );
+            SlowWrites slow = ReportJson.Read(response.Report.Span, WritesJson.Default.SlowWrites)
+                ?? throw CommandException.Failure(
+                    "this version of loom cannot read the response",
+                    "use the version of loom that the node has"
+                );
             if (session.Data.IsJson)
             {
-                session.Data.Json(new WhyOutput(slow.Writes.Select(SlowWriteOutput.Of), slow.Problems));
+                session.Data.Json(
+                    new WhyOutput(slow.Writes.Select(write => new SlowWriteOutput(write)), slow.Problems)
+                );
                 return ExitCode.Ok;
             }
 

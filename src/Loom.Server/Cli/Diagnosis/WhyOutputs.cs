@@ -1,78 +1,44 @@
 using System.Text.Json.Nodes;
-using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Shell;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Diagnosis;
 
 /// <summary>Slow writes for programs. What is not known is left out.</summary>
 internal sealed record WhyOutput(IEnumerable<SlowWriteOutput> Writes, IEnumerable<string> Problems) : IJsonOutput;
 
-internal sealed record SlowWriteOutput(
-    string Began,
-    double DurationMs,
-    string Member,
-    string Operation,
-    string? Key,
-    byte[]? KeyBase64,
-    int Size,
-    long? Index,
-    long? Term,
-    string? Leader,
-    string? Failure,
-    string? Cause,
-    string? CauseMember,
-    string? Explanation,
-    string? Advice,
-    string? TraceId,
-    NamedValues StagesMs,
-    IEnumerable<SlowMemberOutput> Members
-)
+internal readonly struct SlowWriteOutput(WriteReport write)
 {
-    public static SlowWriteOutput Of(SlowWrite write) =>
-        new(
-            WhyText.Began(write),
-            write.DurationMs,
-            write.Member,
-            write.Operation,
-            write.Key.IsEmpty ? null : DataWriter.TryText(write.Key.Memory),
-            DataWriter.TryBinary(write.Key.Memory),
-            write.Size,
-            write.Index != 0 ? write.Index : null,
-            write.Term != 0 ? write.Term : null,
-            DataWriter.NullIfEmpty(write.Leader),
-            DataWriter.NullIfEmpty(write.Failure),
-            DataWriter.NullIfEmpty(write.Cause),
-            DataWriter.NullIfEmpty(write.CauseMember),
-            DataWriter.NullIfEmpty(write.Explanation),
-            DataWriter.NullIfEmpty(write.Advice),
-            DataWriter.NullIfEmpty(write.TraceId),
-            new NamedValues(write.Stages.Select(stage => (stage.Name, JsonValue.Create(stage.DurationMs)))),
-            write.Members.Select(SlowMemberOutput.Of)
-        );
+    public string Began => WhyText.Began(write);
+    public double DurationMs => write.Duration.TotalMilliseconds;
+    public string Member => write.Member;
+    public string Operation => write.Operation;
+    public string? Key => write.Key.IsEmpty ? null : DataWriter.TryText(write.Key);
+    public byte[]? KeyBase64 => DataWriter.TryBinary(write.Key);
+    public int Size => write.Bytes;
+    public long? Index => write.Index != 0 ? write.Index : null;
+    public long? Term => write.Term != 0 ? write.Term : null;
+    public string? Leader => DataWriter.NullIfEmpty(write.Leader);
+    public string? Failure => write.Failure;
+    public string Cause => WhyText.Word(write.Cause);
+    public string? CauseMember => DataWriter.NullIfEmpty(write.CauseMember);
+    public string? Explanation => DataWriter.NullIfEmpty(write.Explanation);
+    public string? Advice => DataWriter.NullIfEmpty(write.Advice);
+    public string? TraceId => write.TraceId;
+    public NamedValues StagesMs =>
+        new(WhyText.Stages(write).Select(stage => (stage.Name, JsonValue.Create(stage.Took.TotalMilliseconds))));
+    public IEnumerable<SlowMemberOutput> Members => write.Members.Select(member => new SlowMemberOutput(member));
 }
 
-internal sealed record SlowMemberOutput(
-    string Name,
-    string Datacenter,
-    string Role,
-    bool Durable,
-    double? DurableAfterMs,
-    double? AcknowledgedAfterMs,
-    double? NetworkMs,
-    double? DiskMs,
-    string? Problem
-)
+internal readonly struct SlowMemberOutput(MemberWrite member)
 {
-    public static SlowMemberOutput Of(SlowWriteMember member) =>
-        new(
-            member.Name,
-            member.Datacenter,
-            member.Role,
-            member.Durable,
-            member.HasDurableAfterMs ? member.DurableAfterMs : null,
-            member.HasAcknowledgedAfterMs ? member.AcknowledgedAfterMs : null,
-            member.HasNetworkMs ? member.NetworkMs : null,
-            member.HasDiskMs ? member.DiskMs : null,
-            DataWriter.NullIfEmpty(member.Problem)
-        );
+    public string Name => member.Name;
+    public string Datacenter => member.Datacenter;
+    public string Role => WhyText.Word(member.Role);
+    public bool Durable => member.IsDurable;
+    public double? DurableAfterMs => member.DurableAfter?.TotalMilliseconds;
+    public double? AcknowledgedAfterMs => member.AcknowledgedAfter?.TotalMilliseconds;
+    public double? NetworkMs => member.Network?.TotalMilliseconds;
+    public double? DiskMs => member.Disk?.TotalMilliseconds;
+    public string? Problem => member.Problem;
 }

@@ -1,13 +1,13 @@
 using System.Globalization;
-using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Shell;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Diagnosis;
 
 /// <summary>Slow writes for people: a block for each. With <c>-o plain</c>, one line for each.</summary>
 internal static class WhyText
 {
-    public static void Write(DataWriter data, IReadOnlyList<SlowWrite> writes)
+    public static void Write(DataWriter data, IReadOnlyList<WriteReport> writes)
     {
         if (data.Mode == OutputMode.Plain)
         {
@@ -26,38 +26,41 @@ internal static class WhyText
         }
     }
 
-    public static string Began(SlowWrite write) =>
-        DateTimeOffset
-            .FromUnixTimeMilliseconds(write.BeganUnixMs)
-            .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    public static string Began(WriteReport write) =>
+        write.Began.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    private static void Write(DataWriter data, SlowWrite write)
+    /// <summary>In their order. They add up to the duration.</summary>
+    public static (string Name, TimeSpan Took)[] Stages(WriteReport write) =>
+        write.Stages is { } stages
+            ?
+            [
+                ("election", stages.Election),
+                ("queue", stages.Queue),
+                ("forward", stages.Forward),
+                ("commit", stages.Commit),
+                ("flush", stages.Flush),
+                ("apply", stages.Apply),
+            ]
+            : [];
+
+    public static string Word(Enum value) => value.ToString().ToLowerInvariant();
+
+    private static void Write(DataWriter data, WriteReport write)
     {
-        string key = write.Key.IsEmpty ? "" : " " + DataWriter.Printable(write.Key.Memory);
+        string key = write.Key.IsEmpty ? "" : " " + DataWriter.Printable(write.Key);
         data.Line(
-            $"{Time(write.DurationMs)}: {write.Operation}{key} ({write.Size} bytes) on {write.Member} at {Began(write)}"
+            $"{Time(write.Duration)}: {write.Operation}{key} ({write.Bytes} bytes) on {write.Member} at {Began(write)}"
         );
         data.Fact("cause", write.Explanation);
         data.Fact("advice", write.Advice);
-        if (write.Failure.Length > 0)
+        data.Fact("error", write.Failure);
+        if (write.Stages is not null)
         {
-            data.Fact("error", write.Failure);
+            data.Fact("stages", string.Join(", ", Stages(write).Select(stage => $"{stage.Name} {Time(stage.Took)}")));
         }
 
-        if (write.Stages.Count > 0)
-        {
-            data.Fact(
-                "stages",
-                string.Join(", ", write.Stages.Select(stage => $"{stage.Name} {Time(stage.DurationMs)}"))
-            );
-        }
-
-        if (write.TraceId.Length > 0)
-        {
-            data.Fact("trace", write.TraceId);
-        }
-
-        foreach (SlowWriteMember silent in write.Members.Where(member => member.Problem.Length > 0))
+        data.Fact("trace", write.TraceId);
+        foreach (MemberWrite silent in write.Members.Where(member => member.Problem is not null))
         {
             data.Fact("no figures", silent.Problem);
         }
@@ -71,36 +74,36 @@ internal static class WhyText
         }
     }
 
-    private static string[] MemberRow(SlowWriteMember member, string leader) =>
+    private static string[] MemberRow(MemberWrite member, string leader) =>
         [
             member.Name,
             member.Datacenter,
-            member.Name == leader ? "leader" : member.Role,
-            member.HasNetworkMs && member.Name != leader ? Time(member.NetworkMs) : "-",
-            member.HasDiskMs ? Time(member.DiskMs) : "-",
+            member.Name == leader ? "leader" : Word(member.Role),
+            member.Network is { } network && member.Name != leader ? Time(network) : "-",
+            member.Disk is { } disk ? Time(disk) : "-",
             member switch
             {
-                { HasDurableAfterMs: true } => Time(member.DurableAfterMs),
-                { HasAcknowledgedAfterMs: true } => "at most " + Time(member.AcknowledgedAfterMs),
-                { Durable: true } => "yes, time not known",
-                { Problem.Length: > 0 } => "not known",
+                { DurableAfter: { } after } => Time(after),
+                { AcknowledgedAfter: { } after } => "at most " + Time(after),
+                { IsDurable: true } => "yes, time not known",
+                { Problem: not null } => "not known",
                 _ => "not when asked",
             },
         ];
 
-    private static string[] PlainRow(SlowWrite write) =>
+    private static string[] PlainRow(WriteReport write) =>
         [
             Began(write),
-            write.DurationMs.ToString("0.0", CultureInfo.InvariantCulture),
+            write.Duration.TotalMilliseconds.ToString("0.0", CultureInfo.InvariantCulture),
             write.Member,
             write.Operation,
-            DataWriter.Printable(write.Key.Memory),
-            write.Cause,
+            DataWriter.Printable(write.Key),
+            Word(write.Cause),
             write.CauseMember,
             write.Explanation,
             write.Advice,
         ];
 
-    private static string Time(double milliseconds) =>
-        string.Create(CultureInfo.InvariantCulture, $"{milliseconds:0.0} ms");
+    private static string Time(TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds:0.0} ms");
 }

@@ -12,39 +12,26 @@ internal static class ImportCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string?> file = new("file")
-        {
-            Arity = ArgumentArity.ZeroOrOne,
-            Description = "a file of etcdctl snapshot save",
-        };
-        Option<string?> from = new("--from")
-        {
-            HelpName = "host:port,...|context",
-            Description = "a running etcd, which is followed; for TLS or a user, name a context",
-        };
-        Option<bool> switches = new("--switch")
-        {
-            Description = "with --from: stop etcd's writes, copy the rest, and open Loom for clients",
-        };
-        Option<bool> skipHash = new("--skip-hash-check") { Description = "take a file without a hash: member/snap/db" };
-        Option<bool> noWait = new("--no-wait")
-        {
-            Description = "with --switch: end at once, and do not watch etcd until it has stopped",
-        };
-        Option<long?> bump = new("--bump-revision")
-        {
-            Description =
-                $"with a file: raise the revision by this much, and count all older ones as compacted; 0 if etcd took no write after the file [default: {LoomBackup.DefaultRevisionBump}]",
-        };
-        Command command = new("import", "Copy etcd into a new cluster, with revisions, history, leases and users")
-        {
-            file,
-            from,
-            switches,
-            noWait,
-            skipHash,
-            bump,
-        };
+        Command command = new("import", "Copy etcd into a new cluster, with revisions, history, leases and users");
+        Argument<string?> file = command.Optional<string?>("file", "a file of etcdctl snapshot save");
+        Option<string?> from = command.Option<string?>(
+            "--from",
+            "a running etcd, which is followed; for TLS or a user, name a context",
+            helpName: "host:port,...|context"
+        );
+        Option<bool> switches = command.Flag(
+            "--switch",
+            "with --from: stop etcd's writes, copy the rest, and open Loom for clients"
+        );
+        Option<bool> noWait = command.Flag(
+            "--no-wait",
+            "with --switch: end at once, and do not watch etcd until it has stopped"
+        );
+        Option<bool> skipHash = command.Flag("--skip-hash-check", "take a file without a hash: member/snap/db");
+        Option<long?> bump = command.Option<long?>(
+            "--bump-revision",
+            $"with a file: raise the revision by this much, and count all older ones as compacted; 0 if etcd took no write after the file [default: {LoomBackup.DefaultRevisionBump}]"
+        );
         return common.SetAction(command, async (parsed, session) =>
         {
             ImportCalls client = new(session.Client, session);
@@ -194,26 +181,22 @@ internal static class ImportCommand
     private static void Write(CommandSession session, ImportOutput done)
     {
         session.Progress.Clear();
-        DataWriter data = session.Data;
-        if (data.IsJson)
-        {
-            data.Json(done);
-            return;
-        }
-
-        data.Fact("revision", $"{done.Revision}, {BackupText.Compaction(done.CompactRevision)}");
-        data.Fact("keys", $"{done.Keys}");
-        data.Fact("leases", $"{done.Leases}");
-        data.Fact("users", $"{done.Users}, with {done.Roles} roles");
-        data.Fact(
-            "proof",
-            $"equal to etcd at revision {(done.PauseMilliseconds is null ? done.HashRevision : done.Revision)}"
-        );
-        data.Fact(
-            "state",
-            done.PauseMilliseconds is { } pause
-                ? $"Loom serves, and writes paused for {pause} ms. Send the clients to Loom, and stop etcd now."
-                : "Loom serves."
+        session.Data.Facts(
+            done,
+            ("revision", $"{done.Revision}, {BackupText.Compaction(done.CompactRevision)}"),
+            ("keys", $"{done.Keys}"),
+            ("leases", $"{done.Leases}"),
+            ("users", $"{done.Users}, with {done.Roles} roles"),
+            (
+                "proof",
+                $"equal to etcd at revision {(done.PauseMilliseconds is null ? done.HashRevision : done.Revision)}"
+            ),
+            (
+                "state",
+                done.PauseMilliseconds is { } pause
+                    ? $"Loom serves, and writes paused for {pause} ms. Send the clients to Loom, and stop etcd now."
+                    : "Loom serves."
+            )
         );
     }
 }

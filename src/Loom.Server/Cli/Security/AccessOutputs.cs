@@ -4,10 +4,6 @@ namespace Loom.Server.Cli.Security;
 
 internal sealed record NameOutput(string Name) : IJsonOutput;
 
-internal sealed record UserListOutput(IEnumerable<NameOutput> Users) : IJsonOutput;
-
-internal sealed record RoleListOutput(IEnumerable<NameOutput> Roles) : IJsonOutput;
-
 internal sealed record UserOutput(string Name, IEnumerable<RoleOutput> Roles) : IJsonOutput;
 
 internal sealed record RoleOutput(string Name, IReadOnlyList<PermissionOutput> Permissions) : IJsonOutput;

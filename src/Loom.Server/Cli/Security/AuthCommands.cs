@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Security.Cryptography.X509Certificates;
-using Loom.Client.Protos.Etcd;
 using Loom.Server.Errors;
+using Loom.Store;
 using static Loom.Server.Cli.Security.AuthCalls;
 
 namespace Loom.Server.Cli.Security;
@@ -20,18 +20,16 @@ internal static class AuthCommands
     /// <summary>Each step may be repeated, so a command that was cut off is simply run again.</summary>
     private static Command Enable(CommandLineOptions common)
     {
-        Option<bool> none = new("--no-password") { Description = "only a client certificate names a new root" };
         Command command = new(
             "enable",
             "Refuse calls without a user; adds the user root if there is none, and else keeps its password"
-        )
-        {
-            none,
-        };
+        );
+        Option<bool> none = command.Flag("--no-password", "only a client certificate names a new root");
         return common.SetAction(command, async (parsed, session) =>
         {
-            AuthUserListResponse all = await session.ReadAuthAsync((auth, call) => auth.UserListAsync(new(), call));
-            if (all.Users.Contains(Root))
+            CancellationToken stop = session.CancellationToken;
+            AuthNames users = await session.Client.ReadAsync(store => store.Auth.ListUsersAsync(stop));
+            if (users.Names.Contains(Root))
             {
                 // Also with --quiet. Standard input is not read: it may be the rest of a script, or never end.
                 await session.Context.Error.WriteLineAsync(
@@ -46,13 +44,11 @@ internal static class AuthCommands
                     RequireCertificateOfRoot(session);
                 }
 
-                await session.WriteAuthAsync((auth, call) => auth.UserAddAsync(NewUser(Root, password), call));
+                await session.Client.WriteAsync(store => store.Auth.AddUserAsync(Root, password, stop));
             }
 
-            await session.WriteAuthAsync(
-                (auth, call) => auth.UserGrantRoleAsync(new() { User = Root, Role = Root }, call)
-            );
-            await session.WriteAuthAsync((auth, call) => auth.AuthEnableAsync(new(), call));
+            await session.Client.WriteAsync(store => store.Auth.GrantRoleAsync(Root, Root, stop));
+            await session.Client.WriteAsync(store => store.Auth.EnableAsync(stop));
             return Write(session, isEnabled: true);
         });
     }
@@ -75,12 +71,15 @@ internal static class AuthCommands
 
     private static async Task<int> DisableAsync(ParseResult parsed, CommandSession session)
     {
-        await session.WriteAuthAsync((auth, call) => auth.AuthDisableAsync(new(), call));
+        await session.Client.WriteAsync(store => store.Auth.DisableAsync(session.CancellationToken));
         return Write(session, isEnabled: false);
     }
 
     private static async Task<int> StatusAsync(ParseResult parsed, CommandSession session) =>
-        Write(session, (await session.ReadAuthAsync((auth, call) => auth.AuthStatusAsync(new(), call))).Enabled);
+        Write(
+            session,
+            (await session.Client.ReadAsync(store => store.Auth.StatusAsync(session.CancellationToken))).IsEnabled
+        );
 
     private static int Write(CommandSession session, bool isEnabled)
     {

@@ -8,8 +8,6 @@ namespace Loom.Server.Cli.Security;
 internal sealed record CertificateOutput(string File, string Name, string Expires, IReadOnlyList<string> Hosts)
     : IJsonOutput;
 
-internal sealed record CertificateListOutput(IEnumerable<CertificateOutput> Certificates) : IJsonOutput;
-
 /// <summary>Writes what the files of a CA's folder say.</summary>
 internal static class CertificateTable
 {
@@ -28,7 +26,7 @@ internal static class CertificateTable
                 ),
             ],
             one => one,
-            items => new CertificateListOutput(items),
+            "certificates",
             ["FILE", "EXPIRES", "HOSTS"],
             one => [one.File, one.Expires, string.Join(',', one.Hosts)],
             isWide: true

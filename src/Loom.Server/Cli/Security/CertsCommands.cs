@@ -46,12 +46,9 @@ internal sealed class CertsCommands(CommandLineOptions common)
 
     private Command Init()
     {
-        Argument<string[]> members = new("member") { Arity = ArgumentArity.OneOrMore, Description = MemberHelp };
-        Command command = new("init", "Make a CA, a folder for each member, and one for the client root")
-        {
-            members,
-            time,
-        };
+        Command command = new("init", "Make a CA, a folder for each member, and one for the client root");
+        Argument<string[]> members = command.Argument<string[]>("member", MemberHelp, ArgumentArity.OneOrMore);
+        command.Add(time);
         return WithFolder(command, mustExist: false, (parsed, session, path) =>
         {
             CertificateHolder[] holders =

@@ -1,8 +1,7 @@
 using System.CommandLine;
-using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
 using Loom.Server.Cli.Data;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Security;
 
@@ -26,14 +25,12 @@ internal sealed class RoleCommands(CommandLineOptions common)
     }
 
     private static Task<int> AddAsync(CommandSession session, string name) =>
-        session.ChangeAuthAsync(new("add", null, name), (auth, call) => auth.RoleAddAsync(new() { Name = name }, call));
+        session.ChangeAuthAsync(new("add", null, name), (auth, stop) => auth.AddRoleAsync(name, stop));
 
-    private Command List() => common.SetAction(new("list", "List the roles"), async (_, session) =>
-        {
-            AuthRoleListResponse all = await session.ReadAuthAsync((auth, call) => auth.RoleListAsync(new(), call));
-            session.WriteNames(all.Roles, names => new RoleListOutput(names));
-            return ExitCode.Ok;
-        });
+    private Command List() =>
+        common.SetAction(new("list", "List the roles"), (_, session) =>
+            session.ListNamesAsync("roles", (auth, stop) => auth.ListRolesAsync(stop))
+        );
 
     private static async Task<int> ShowAsync(CommandSession session, string name)
     {
@@ -52,43 +49,30 @@ internal sealed class RoleCommands(CommandLineOptions common)
 
     private Command Grant()
     {
-        Argument<string> access = new("access") { Description = "what the role may do with the keys" };
-        access.AcceptOnlyFromAmong(RolePermissions.Accesses);
         Command command = new(
             "grant",
             "Let a role read or write a key or a range; replaces an earlier grant of the same keys"
-        )
-        {
-            role,
-            access,
-        };
+        );
+        command.Add(role);
+        Argument<string> access = command.Argument<string>("access", "what the role may do with the keys");
+        access.AcceptOnlyFromAmong(RolePermissions.Accesses);
         command.Aliases.Add("grant-permission");
         RangeArguments range = new();
         range.AddTo(command);
         return common.SetAction(command, async (parsed, session) =>
         {
-            (ByteString key, ByteString end) = OnWire(range.Read(parsed));
-            int kind = Array.IndexOf(RolePermissions.Accesses, parsed.GetValue(access));
-            AuthRoleGrantPermissionRequest request = new()
-            {
-                Name = parsed.GetValue(role)!,
-                Perm = new()
-                {
-                    PermType = (Permission.Types.Type)kind,
-                    Key = key,
-                    RangeEnd = end,
-                },
-            };
-            Permission? before = (await RolePermissions.ReadAsync(session, request.Name)).Permissions.FirstOrDefault(
-                one => one.Key == key && one.RangeEnd == end
+            string name = parsed.GetValue(role)!;
+            PermissionKind kind = (PermissionKind)Array.IndexOf(RolePermissions.Accesses, parsed.GetValue(access));
+            Permission granted = new(kind, range.Read(parsed));
+            RolePermissions held = await RolePermissions.ReadAsync(session, name);
+            Permission? before = held.Permissions.FirstOrDefault(one => one.Range == granted.Range);
+            int code = await session.ChangeAuthAsync(new("grant", null, name), (auth, stop) =>
+                auth.GrantPermissionAsync(name, granted, stop)
             );
-            int code = await session.ChangeAuthAsync(new("grant", null, request.Name), (auth, call) =>
-                auth.RoleGrantPermissionAsync(request, call)
-            );
-            if (before is not null && before.PermType != request.Perm.PermType)
+            if (before is not null && before.Kind != kind)
             {
                 session.Note(
-                    $"note: {parsed.GetValue(access)} replaces {RolePermissions.Accesses[(int)before.PermType]} for these keys"
+                    $"note: {parsed.GetValue(access)} replaces {RolePermissions.Accesses[(int)before.Kind]} for these keys"
                 );
             }
 
@@ -104,30 +88,19 @@ internal sealed class RoleCommands(CommandLineOptions common)
         range.AddTo(command);
         return common.SetAction(command, (parsed, session) =>
         {
-            (ByteString key, ByteString end) = OnWire(range.Read(parsed));
-            AuthRoleRevokePermissionRequest request = new()
-            {
-                Role = parsed.GetValue(role),
-                Key = key,
-                RangeEnd = end,
-            };
-            return session.ChangeAuthAsync(new("revoke", null, request.Role), (auth, call) =>
-                auth.RoleRevokePermissionAsync(request, call)
+            (string name, KeyRange keys) = (parsed.GetValue(role)!, range.Read(parsed));
+            return session.ChangeAuthAsync(new("revoke", null, name), (auth, stop) =>
+                auth.RevokePermissionAsync(name, keys, stop)
             );
         });
     }
 
     private static Task<int> RemoveAsync(CommandSession session, string name) =>
-        session.ChangeAuthAsync(new("remove", null, name), (auth, call) =>
-            auth.RoleDeleteAsync(new() { Role = name }, call)
-        );
+        session.ChangeAuthAsync(new("remove", null, name), (auth, stop) => auth.DeleteRoleAsync(name, stop));
 
     private Command WithName(Command command, Func<CommandSession, string, Task<int>> action)
     {
         command.Add(role);
         return common.SetAction(command, (parsed, session) => action(session, parsed.GetValue(role)!));
     }
-
-    private static (ByteString Key, ByteString End) OnWire(Store.KeyRange keys) =>
-        (ByteString.CopyFrom(keys.Start.Span), ByteString.CopyFrom(keys.End.Span));
 }

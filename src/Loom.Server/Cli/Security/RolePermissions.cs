@@ -1,40 +1,26 @@
-using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
 using Loom.Server.Cli.Shell;
-using KeyRange = Loom.Store.KeyRange;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Security;
 
 /// <summary>What a role permits. Each range is shown as <c>loom role revoke</c> takes it.</summary>
 internal sealed record RolePermissions(string Name, IReadOnlyList<Permission> Permissions)
 {
-    /// <summary>The names of <see cref="Permission.Types.Type"/>, in its order.</summary>
+    /// <summary>The names of <see cref="PermissionKind"/>, in its order.</summary>
     public static readonly string[] Accesses = ["read", "write", "readwrite"];
-
-    private static readonly ByteString Zero = ByteString.CopyFrom(0);
 
     public static async Task<RolePermissions> ReadAsync(CommandSession session, string role)
     {
         // The role root need not be added, and what it was granted does not limit it.
         if (role == AuthCalls.Root)
         {
-            return new(
-                role,
-                [
-                    new()
-                    {
-                        PermType = Permission.Types.Type.Readwrite,
-                        Key = Zero,
-                        RangeEnd = Zero,
-                    },
-                ]
-            );
+            return new(role, [new Permission(PermissionKind.ReadWrite, KeyRange.All)]);
         }
 
-        AuthRoleGetResponse found = await session.ReadAuthAsync(
-            (auth, call) => auth.RoleGetAsync(new() { Role = role }, call)
+        AuthPermissions found = await session.Client.ReadAsync(store =>
+            store.Auth.GetRoleAsync(role, session.CancellationToken)
         );
-        return new(role, found.Perm);
+        return new(role, found.Permissions);
     }
 
     public static void Write(DataWriter data, IEnumerable<RolePermissions> roles) =>
@@ -42,7 +28,7 @@ internal sealed record RolePermissions(string Name, IReadOnlyList<Permission> Pe
             ["ROLE", "ACCESS", "KEYS"],
             [
                 .. roles.SelectMany(role =>
-                    role.Permissions.Select(one => (string[])[role.Name, Accesses[(int)one.PermType], Text(one)])
+                    role.Permissions.Select(one => (string[])[role.Name, Accesses[(int)one.Kind], Text(one)])
                         .DefaultIfEmpty([role.Name, "none", ""])
                 ),
             ]
@@ -52,36 +38,33 @@ internal sealed record RolePermissions(string Name, IReadOnlyList<Permission> Pe
 
     private static PermissionOutput Json(Permission permission)
     {
-        (string range, ByteString key) = Shape(permission);
-        ByteString? end = range == "range" ? permission.RangeEnd : null;
+        (string range, ReadOnlyMemory<byte> key) = Shape(permission.Range);
         return new(
-            Accesses[(int)permission.PermType],
+            Accesses[(int)permission.Kind],
             range,
-            DataWriter.TryText(key.Memory),
-            DataWriter.TryBinary(key.Memory),
-            end is null ? null : DataWriter.TryText(end.Memory),
-            end is null ? null : DataWriter.TryBinary(end.Memory)
+            DataWriter.TryText(key),
+            DataWriter.TryBinary(key),
+            range == "range" ? DataWriter.TryText(permission.Range.End) : null,
+            range == "range" ? DataWriter.TryBinary(permission.Range.End) : null
         );
     }
 
     private static string Text(Permission permission)
     {
-        (string range, ByteString key) = Shape(permission);
-        string first = key.IsEmpty ? "''" : DataWriter.Printable(key.Memory);
+        (string range, ReadOnlyMemory<byte> key) = Shape(permission.Range);
+        string first = key.IsEmpty ? "''" : DataWriter.Printable(key);
         return range switch
         {
             "key" => first,
-            "range" => $"{first} {DataWriter.Printable(permission.RangeEnd.Memory)}",
+            "range" => $"{first} {DataWriter.Printable(permission.Range.End)}",
             _ => $"{first} --{range}",
         };
     }
 
-    private static (string Range, ByteString Key) Shape(Permission permission)
-    {
-        (ByteString key, ByteString end) = (permission.Key, permission.RangeEnd);
-        return end.IsEmpty ? ("key", key)
-            : end == Zero ? (key == Zero ? ("prefix", ByteString.Empty) : ("from-key", key))
-            : end.Span.SequenceEqual(KeyRange.Prefix(key.Memory).End.Span) ? ("prefix", key)
-            : ("range", key);
-    }
+    private static (string Range, ReadOnlyMemory<byte> Key) Shape(KeyRange keys) =>
+        keys.IsSingle ? ("key", keys.Start)
+        : keys == KeyRange.All ? ("prefix", ReadOnlyMemory<byte>.Empty)
+        : keys == KeyRange.From(keys.Start) ? ("from-key", keys.Start)
+        : keys == KeyRange.Prefix(keys.Start) ? ("prefix", keys.Start)
+        : ("range", keys.Start);
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Loom.Client.Protos.Etcd;
 using Loom.Client.Translation;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Security;
 
@@ -28,13 +29,9 @@ internal sealed class UserCommands(CommandLineOptions common)
 
     private Command Add()
     {
-        Argument<string> user = new("name") { Description = "the user, or NAME:PASSWORD" };
-        Option<bool> none = new("--no-password") { Description = "only a client certificate names this user" };
-        Command command = new("add", "Add a user; the password is asked for, or read from standard input")
-        {
-            user,
-            none,
-        };
+        Command command = new("add", "Add a user; the password is asked for, or read from standard input");
+        Argument<string> user = command.Argument<string>("name", "the user, or NAME:PASSWORD");
+        Option<bool> none = command.Flag("--no-password", "only a client certificate names this user");
         return common.SetAction(command, (parsed, session) =>
         {
             string[] parts = parsed.GetValue(user)!.Split(':', 2);
@@ -46,26 +43,24 @@ internal sealed class UserCommands(CommandLineOptions common)
                 (_, false) => NewPassword.Checked(parts[1], name),
                 _ => throw CommandException.Usage("a password and --no-password exclude each other", "leave one out"),
             };
-            return session.ChangeAuthAsync(new("add", name, null), (auth, call) =>
-                auth.UserAddAsync(AuthCalls.NewUser(name, password), call)
+            return session.ChangeAuthAsync(new("add", name, null), (auth, stop) =>
+                auth.AddUserAsync(name, password, stop)
             );
         });
     }
 
-    private Command List() => common.SetAction(new("list", "List the users"), async (_, session) =>
-        {
-            AuthUserListResponse all = await session.ReadAuthAsync((auth, call) => auth.UserListAsync(new(), call));
-            session.WriteNames(all.Users, names => new UserListOutput(names));
-            return ExitCode.Ok;
-        });
+    private Command List() =>
+        common.SetAction(new("list", "List the users"), (_, session) =>
+            session.ListNamesAsync("users", (auth, stop) => auth.ListUsersAsync(stop))
+        );
 
     private static async Task<int> ShowAsync(CommandSession session, string name)
     {
-        AuthUserGetResponse user = await session.ReadAuthAsync(
-            (auth, call) => auth.UserGetAsync(new() { Name = name }, call)
+        AuthNames user = await session.Client.ReadAsync(store =>
+            store.Auth.GetUserAsync(name, session.CancellationToken)
         );
         List<RolePermissions> roles = [];
-        foreach (string role in user.Roles)
+        foreach (string role in user.Names)
         {
             roles.Add(await RolePermissions.ReadAsync(session, role));
         }
@@ -86,31 +81,29 @@ internal sealed class UserCommands(CommandLineOptions common)
         return ExitCode.Ok;
     }
 
-    private static Task<int> ChangePasswordAsync(CommandSession session, string name)
+    /// <summary>Not the client's call: only this header makes the member refuse a user who has no password.</summary>
+    private static async Task<int> ChangePasswordAsync(CommandSession session, string name)
     {
         string password = NewPassword.Read(session, name);
-        return session.ChangeAuthAsync(new("passwd", name, null), (auth, call) =>
-            auth.UserChangePasswordAsync(
-                new() { Name = name, Password = password },
-                call.WithHeaders([.. call.Headers!, new(CallMetadata.RequirePassword, "true")])
-            )
+        await session.Client.WriteAsync(
+            (invoker, call) =>
+                new Auth.AuthClient(invoker).UserChangePasswordAsync(
+                    new() { Name = name, Password = password },
+                    call.WithHeaders([.. call.Headers!, new(CallMetadata.RequirePassword, "true")])
+                )
         );
+        session.Data.LineOrJson("OK", new AccessChangeOutput("passwd", name, null));
+        return ExitCode.Ok;
     }
 
     private static Task<int> GrantAsync(CommandSession session, string name, string role) =>
-        session.ChangeAuthAsync(new("grant", name, role), (auth, call) =>
-            auth.UserGrantRoleAsync(new() { User = name, Role = role }, call)
-        );
+        session.ChangeAuthAsync(new("grant", name, role), (auth, stop) => auth.GrantRoleAsync(name, role, stop));
 
     private static Task<int> RevokeAsync(CommandSession session, string name, string role) =>
-        session.ChangeAuthAsync(new("revoke", name, role), (auth, call) =>
-            auth.UserRevokeRoleAsync(new() { Name = name, Role = role }, call)
-        );
+        session.ChangeAuthAsync(new("revoke", name, role), (auth, stop) => auth.RevokeRoleAsync(name, role, stop));
 
     private static Task<int> RemoveAsync(CommandSession session, string name) =>
-        session.ChangeAuthAsync(new("remove", name, null), (auth, call) =>
-            auth.UserDeleteAsync(new() { Name = name }, call)
-        );
+        session.ChangeAuthAsync(new("remove", name, null), (auth, stop) => auth.DeleteUserAsync(name, stop));
 
     private Command WithName(Command command, Func<CommandSession, string, Task<int>> action)
     {

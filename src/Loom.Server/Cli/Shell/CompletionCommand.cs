@@ -65,10 +65,9 @@ internal static class CompletionCommand
 
     public static Command Create(CommandContext context)
     {
-        Argument<string> shell = new("shell") { Description = "bash, zsh or fish" };
-        shell.CompletionSources.Add("bash", "zsh", "fish");
         Command command = new("completion", "Write the script that lets a shell complete loom's commands and options");
-        command.Arguments.Add(shell);
+        Argument<string> shell = command.Argument<string>("shell", "bash, zsh or fish");
+        shell.CompletionSources.Add("bash", "zsh", "fish");
         command.SetAction(parsed =>
         {
             string? script = parsed.GetValue(shell) switch

@@ -39,9 +39,9 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
 
     private Command Add()
     {
-        Argument<string> name = new("name") { Description = "letters, digits, and . _ -" };
-        Option<bool> force = new("--force") { Description = "replace a context of that name" };
-        Command command = new("add", "Save --endpoints, the certificates and --user under a name") { name, force };
+        Command command = new("add", "Save --endpoints, the certificates and --user under a name");
+        Argument<string> name = command.Argument<string>("name", "letters, digits, and . _ -");
+        Option<bool> force = command.Flag("--force", "replace a context of that name");
         return common.SetAction(command, async (parsed, session) =>
         {
             string added = Checked(parsed.GetValue(name)!);
@@ -68,8 +68,8 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
     private Command Use()
     {
         Argument<string?> name = Known("the context", ArgumentArity.ZeroOrOne);
-        Option<bool> none = new("--none") { Description = "have no current context" };
-        Command command = new("use", "Make a context the current one") { name, none };
+        Command command = new("use", "Make a context the current one") { name };
+        Option<bool> none = command.Flag("--none", "have no current context");
         return common.SetLocalAction(command, async (parsed, session) =>
         {
             string? chosen = parsed.GetValue(name);
@@ -104,7 +104,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             session.Data.Records(
                 [.. list.Contexts.OrderBy(pair => pair.Key, StringComparer.Ordinal)],
                 pair => Json(pair.Key, pair.Value, pair.Key == list.Current),
-                items => new ContextListOutput(items),
+                "contexts",
                 ["NAME", "CURRENT", "ENDPOINTS", "USER"],
                 pair => [pair.Key, pair.Key == list.Current ? "*" : "", pair.Value.Endpoints!, UserOf(pair.Value) ?? ""]
             );
@@ -121,18 +121,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             (Connection connection, string? shown) = parsed.GetValue(name) is { } asked
                 ? (file.Read().Find(asked), asked)
                 : common.Resolve(parsed);
-            if (session.Data.IsJson)
-            {
-                session.Data.Json(Json(shown, connection, isCurrent: null));
-            }
-            else
-            {
-                foreach ((string fact, string? text) in Facts(shown, connection).Where(fact => fact.Text is not null))
-                {
-                    session.Data.Fact(fact, text!);
-                }
-            }
-
+            session.Data.Facts(Json(shown, connection, isCurrent: null), Facts(shown, connection));
             return Task.FromResult(ExitCode.Ok);
         });
     }

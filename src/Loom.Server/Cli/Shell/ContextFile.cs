@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Text.Json;
+using Loom.Raft.Platform;
 
 namespace Loom.Server.Cli.Shell;
 
@@ -65,10 +66,7 @@ internal sealed class ContextFile(IDictionary environment)
                     "there is no folder for the contexts",
                     "set HOME or XDG_CONFIG_HOME to an absolute path"
                 );
-            string folder = Path.GetDirectoryName(path)!;
-            _ = OperatingSystem.IsWindows()
-                ? Directory.CreateDirectory(folder)
-                : Directory.CreateDirectory(folder, Private | UnixFileMode.UserExecute);
+            Posix.CreatePrivateDirectory(Path.GetDirectoryName(path)!);
             using FileStream turn = await TakeTurnAsync(path + ".lock");
             ContextList list = Read();
             change(list);

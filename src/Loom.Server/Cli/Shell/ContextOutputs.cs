@@ -14,5 +14,3 @@ internal sealed record ContextOutput(
     bool HasPassword,
     bool? Current
 ) : IJsonOutput;
-
-internal sealed record ContextListOutput(IEnumerable<ContextOutput> Contexts) : IJsonOutput;

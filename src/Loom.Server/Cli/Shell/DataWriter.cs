@@ -23,29 +23,19 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     public bool IsJson => Mode is OutputMode.Json or OutputMode.JsonLines;
 
     /// <summary>One JSON object on one line, with the properties of all these records.</summary>
-    public void Json(params ReadOnlySpan<IJsonOutput> parts)
-    {
-        StringBuilder line = new("{\"format\":1");
-        foreach (IJsonOutput part in parts)
-        {
-            ArrayBufferWriter<byte> buffer = new();
-            using Utf8JsonWriter json = new(buffer, JsonOptions);
-            JsonSerializer.Serialize(json, part, part.GetType(), OutputJson.Default);
-
-            // Without the record's own braces.
-            line.Append(',').Append(Encoding.UTF8.GetString(buffer.WrittenSpan[1..^1]));
-        }
-
-        output.WriteLine(line.Append('}').ToString());
-    }
+    public void Json(params IJsonOutput[] parts) => output.WriteLine($"{Opening(parts)}}}");
 
     /// <summary>A list as JSON: an object for each item, or one object that holds them all.</summary>
-    public void JsonList<T>(IEnumerable<T> items, Func<IEnumerable<T>, IJsonOutput> whole)
+    /// <param name="items">What is listed.</param>
+    /// <param name="name">The property of the one object that holds the items.</param>
+    /// <param name="head">Its properties before that.</param>
+    public void JsonList<T>(IEnumerable<T> items, string name, IJsonOutput? head = null)
         where T : IJsonOutput
     {
         if (Mode == OutputMode.Json)
         {
-            Json(whole(items));
+            string list = string.Join(',', items.Select(item => JsonOf(item)));
+            output.WriteLine($"{Opening(head is null ? [] : [head])},\"{name}\":[{list}]}}");
             return;
         }
 
@@ -71,9 +61,30 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
 
     /// <summary>
     /// One of several facts about one thing, each on a line of its own: they differ too much in length for a table.
+    /// A fact without a text is left out.
     /// </summary>
-    public void Fact(string name, string text) =>
-        output.WriteLine(Mode == OutputMode.Plain ? $"{name}\t{text}" : $"{name, -11} {text}");
+    public void Fact(string name, string? text)
+    {
+        if (text is not null)
+        {
+            output.WriteLine(Mode == OutputMode.Plain ? $"{name}\t{text}" : $"{name, -11} {text}");
+        }
+    }
+
+    /// <summary>One thing in each mode: as JSON, or as a <see cref="Fact"/> on each line.</summary>
+    public void Facts(IJsonOutput json, params IEnumerable<(string Name, string? Text)> facts)
+    {
+        if (IsJson)
+        {
+            Json(json);
+            return;
+        }
+
+        foreach ((string name, string? text) in facts)
+        {
+            Fact(name, text);
+        }
+    }
 
     /// <summary>The exact bytes of a value, and a line end.</summary>
     public void Raw(ReadOnlyMemory<byte> value) =>
@@ -112,22 +123,24 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
     }
 
-    /// <summary>A list in each mode: as <see cref="JsonList"/>, or as a table unless it is empty.</summary>
+    /// <summary>A list in each mode: as <see cref="JsonList"/>, or as a table. An empty table is usually left out.</summary>
     public void Records<T, TJson>(
         IReadOnlyList<T> records,
         Func<T, TJson> item,
-        Func<IEnumerable<TJson>, IJsonOutput> whole,
+        string name,
         IReadOnlyList<string> headers,
         Func<T, IReadOnlyList<string>> row,
-        bool isWide = false
+        bool isWide = false,
+        bool showsEmptyTable = false,
+        IJsonOutput? head = null
     )
         where TJson : IJsonOutput
     {
         if (IsJson)
         {
-            JsonList(records.Select(item), whole);
+            JsonList(records.Select(item), name, head);
         }
-        else if (records.Count > 0)
+        else if (records.Count > 0 || showsEmptyTable)
         {
             Table(headers, [.. records.Select(row)], isWide);
         }
@@ -158,6 +171,18 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
 
     /// <summary>A message of gRPC has an empty string in place of null.</summary>
     public static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
+
+    /// <summary>An object that is not closed yet. Each record goes into it without its own braces.</summary>
+    private static string Opening(IJsonOutput[] parts) =>
+        "{\"format\":1" + string.Concat(parts.Select(part => "," + JsonOf(part)[1..^1]));
+
+    private static string JsonOf(IJsonOutput record)
+    {
+        ArrayBufferWriter<byte> buffer = new();
+        using Utf8JsonWriter json = new(buffer, JsonOptions);
+        JsonSerializer.Serialize(json, record, record.GetType(), OutputJson.Default);
+        return Encoding.UTF8.GetString(buffer.WrittenSpan);
+    }
 
     private void Aligned(IReadOnlyList<string> headers, IReadOnlyList<IReadOnlyList<string>> rows)
     {

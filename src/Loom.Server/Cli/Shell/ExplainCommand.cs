@@ -84,13 +84,7 @@ internal static class ExplainCommand
             }
             else
             {
-                session.Data.Records(
-                    Listed,
-                    e => e,
-                    items => new ExplanationListOutput(items),
-                    ["CODE", "TITLE"],
-                    e => [e.Code, e.Title]
-                );
+                session.Data.Records(Listed, e => e, "errors", ["CODE", "TITLE"], e => [e.Code, e.Title]);
             }
 
             return Task.FromResult(ExitCode.Ok);

@@ -1,5 +1,3 @@
 namespace Loom.Server.Cli.Shell;
 
 internal sealed record Explanation(string Code, string Title, string Cause, string Fix) : IJsonOutput;
-
-internal sealed record ExplanationListOutput(IEnumerable<Explanation> Errors) : IJsonOutput;

@@ -8,11 +8,9 @@ internal static class ManualCommand
 {
     public static Command Create(CommandContext context)
     {
-        Argument<string> directory = new("directory") { Description = "where the pages go; it must exist" };
-        Option<string> date = new("--date") { Description = "the date at the foot of each page, as 2026-12-31" };
         Command command = new("manual", "Write the man pages") { Hidden = true };
-        command.Arguments.Add(directory);
-        command.Options.Add(date);
+        Argument<string> directory = command.Argument<string>("directory", "where the pages go; it must exist");
+        Option<string> date = command.Option<string>("--date", "the date at the foot of each page, as 2026-12-31");
         command.SetAction(parsed =>
         {
             string folder = parsed.GetRequiredValue(directory);
