@@ -19,6 +19,17 @@ internal interface IRaftNode : IAsyncDisposable
     );
 
     /// <summary>
+    /// Proposes a write that may share its entry with others that wait (P7). It is not empty, and applying it waits for
+    /// no data. The bytes are copied before the call returns.
+    /// </summary>
+    ValueTask<ProposalResult> ShareAsync(
+        ReadOnlySpan<byte> write,
+        bool isReserved,
+        int history,
+        CancellationToken cancellationToken
+    ) => ProposeAsync(new ProposalBody(write) { History = history }, isReserved, cancellationToken);
+
+    /// <summary>
     /// Proposes in the session of a client, or opens one: its id is the index of the result (P6). OutcomeLost: the
     /// session has ended. NotApplied speaks only of this call, and not of the client's other attempts.
     /// </summary>

@@ -191,6 +191,17 @@ public sealed class RaftNode : IRaftNode
         ProposeAsync(body, isReserved, client, CancellationToken.None);
 
     /// <inheritdoc/>
+    ValueTask<ProposalResult> IRaftNode.ShareAsync(
+        ReadOnlySpan<byte> write,
+        bool isReserved,
+        int history,
+        CancellationToken cancellationToken
+    ) =>
+        host.IsFormed && write.Length <= SharedWrites.MaxWriteBytes
+            ? host.Share(write, isReserved, history, cancellationToken)
+            : ProposeAsync(new ProposalBody(write) { History = history }, isReserved, null, cancellationToken);
+
+    /// <inheritdoc/>
     Sessions.SessionOwner? IRaftNode.OwnerOf(long session) => host.OwnerOf(session);
 
     /// <summary>
@@ -335,43 +346,8 @@ public sealed class RaftNode : IRaftNode
         CancellationToken cancellationToken
     ) =>
         host.IsFormed
-            ? Propose(body, isReserved, client, cancellationToken)
+            ? host.Propose(body, isReserved, client, cancellationToken)
             : ProposeOnceFormedAsync(body, isReserved, client, cancellationToken);
-
-    private ValueTask<ProposalResult> Propose(
-        ProposalBody body,
-        bool isReserved,
-        ClientProposal? client,
-        CancellationToken cancellationToken
-    )
-    {
-        if (cancellationToken.IsCancellationRequested)
-        {
-            return ValueTask.FromException<ProposalResult>(CallErrors.CancelledBefore());
-        }
-        Call<ProposalResult> call = host.Calls.Proposals.Rent();
-        long now = host.Now;
-        ProposalRequest request = new(body, now + options.RequestTimeout.Ticks * 100, isReserved, call)
-        {
-            Began = now,
-            Client = client,
-        };
-        ValueTask<ProposalResult> task = call.Task;
-        if (cancellationToken.CanBeCanceled)
-        {
-            call.CancelWith(host.Abandoning(new ProposalAbandoned(request), cancellationToken));
-        }
-        if (!host.TryWrite(new ProposalRequested(request), request.Payload.Length))
-        {
-            call.Fail(host.Refusal());
-        }
-        // It may have fired before the request was in the inbox, where its abandonment would have come too early.
-        else if (cancellationToken.IsCancellationRequested)
-        {
-            host.Post(new ProposalAbandoned(request));
-        }
-        return task;
-    }
 
     private ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken) =>
         host.IsFormed ? host.ReadBarrier((0, 0), cancellationToken) : ReadBarrierOnceFormedAsync(cancellationToken);
@@ -384,7 +360,7 @@ public sealed class RaftNode : IRaftNode
     )
     {
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return await Propose(body, isReserved, client, cancellationToken).ConfigureAwait(false);
+        return await host.Propose(body, isReserved, client, cancellationToken).ConfigureAwait(false);
     }
 
     private async ValueTask<long> ReadBarrierOnceFormedAsync(CancellationToken cancellationToken)

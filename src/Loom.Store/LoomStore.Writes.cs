@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
@@ -9,20 +10,15 @@ namespace Loom.Store;
 public sealed partial class LoomStore
 {
     /// <inheritdoc/>
-    public async ValueTask<Revision> PutAsync(
+    public ValueTask<Revision> PutAsync(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,
         long lease = 0,
         CancellationToken cancellationToken = default
-    )
-    {
-        // Not through the other overload: each asynchronous method that waits is an allocation.
-        TransactionReads.ThrowIfInside(this);
-        ProposalResult response = await Access
-            .ProposeAsync(new PutCommand(new PutOperation(key, value) { Lease = lease }), cancellationToken)
-            .ConfigureAwait(false);
-        return new Revision(response.Outcome.Revision);
-    }
+    ) =>
+        // A plain task takes a third of the memory of an asynchronous method. Unlike a pooled one, it forgives a caller
+        // that blocks on it.
+        new(PutPooledAsync(new PutOperation(key, value) { Lease = lease }, cancellationToken).AsTask());
 
     /// <inheritdoc/>
     public async ValueTask<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)
@@ -103,6 +99,16 @@ public sealed partial class LoomStore
                 Sum = response.Outcome.Extra,
                 Deduplicated = true,
             };
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<Revision> PutPooledAsync(PutOperation put, CancellationToken cancellationToken)
+    {
+        TransactionReads.ThrowIfInside(this);
+        ProposalResult response = await Access
+            .ProposeAsync(new PutCommand(put), cancellationToken)
+            .ConfigureAwait(false);
+        return new Revision(response.Outcome.Revision);
     }
 
     private TransactionResult Read(Transaction transaction) =>

@@ -54,11 +54,8 @@ public sealed class ArchitectureTests
         ("System.Guid::NewGuid", "randomness is seeded (T3)", []),
         ("System.Guid::CreateVersion7", "randomness is seeded (T3)", []),
         ("System.Random", "randomness is seeded (T3)", []),
-        (
-            "System.Security.Cryptography.RandomNumberGenerator",
-            "randomness is seeded (T3); the facade draws the seed",
-            [Facade]
-        ),
+        ("System.Security.Cryptography.RandomNumberGenerator", "randomness is seeded (T3)", []),
+        ("Loom.Platform.RandomId", "randomness is seeded (T3); the facade draws the seed", [Facade]),
         ("System.HashCode", "differs per process (T3)", []),
         ("System.String::GetHashCode", "differs per process (T3)", []),
         ("System.Collections.Generic.HashSet`1", "unordered (T3)", []),

@@ -149,6 +149,7 @@ internal static partial class MutationTable
         mutation.StartsWith('O') ? Swarm.FirstWithObservers
         : mutation.StartsWith("S9-", StringComparison.Ordinal) || mutation.StartsWith("L11-", StringComparison.Ordinal)
             ? Swarm.FirstWithDamagedRecords
+        : mutation.StartsWith("P7-", StringComparison.Ordinal) ? Swarm.FirstWithSharedEntries
         : mutation is "E2-false-alarms-forgotten" ? Swarm.FirstWithWrongDetectors
         : mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
         : mutation.StartsWith("E13-", StringComparison.Ordinal) ? Swarm.FirstWithGoalChanges

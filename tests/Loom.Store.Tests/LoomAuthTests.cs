@@ -158,6 +158,7 @@ internal sealed class LoomAuthTests
             "read-only"
         );
         await DeniedAsync(() => ann.PutAsync(new PutOperation(B("w"), B("v")) { PreviousValue = true }));
+        await DeniedAsync(() => ann.AddAsync("w", 1), "the sum would show the value");
         TransactionResult done = await ann.TransactAsync(
             new Transaction([], [own, new PutOperation(B("w"), B("v"))], [new DeleteOperation(KeyRange.Prefix("a/"))])
         );

@@ -34,7 +34,7 @@ internal static class StockLoad
             {
                 if (spec.Operation == Backup)
                 {
-                    using var call = new Maintenance.MaintenanceClient(channels[0]).Snapshot(
+                    using AsyncServerStreamingCall<SnapshotResponse> call = new Maintenance.MaintenanceClient(channels[0]).Snapshot(
                         new(),
                         default(CallOptions)
                     );

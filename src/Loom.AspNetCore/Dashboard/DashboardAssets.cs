@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 using System.IO.Compression;
-using System.Security.Cryptography;
+using System.IO.Hashing;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -65,7 +65,7 @@ internal static class DashboardAssets
             ".svg" => "image/svg+xml",
             _ => "text/javascript",
         };
-        string tag = $"W/\"{Convert.ToHexStringLower(SHA256.HashData(plain), 0, 8)}\"";
+        string tag = $"W/\"{XxHash3.HashToUInt64(plain):x16}\"";
         return new Asset(plain, compressed.ToArray(), type + "; charset=utf-8", tag);
     }
 

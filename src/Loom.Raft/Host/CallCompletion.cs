@@ -32,7 +32,7 @@ internal static class CallCompletion
     private static void Complete(in ProposalCompletion completion, EntryHistory? history, long now)
     {
         ProposalRequest request = completion.Request;
-        Call<ProposalResult> call = (Call<ProposalResult>)request.Caller!;
+        Call<ProposalResult> call = (Call<ProposalResult>)completion.Caller!;
         if (completion.Succeeded)
         {
             ProposalResult result = completion.Result;
@@ -40,7 +40,7 @@ internal static class CallCompletion
             {
                 // The index of a deduplicated write is not that of the entry which applied it.
                 long term = result.Deduplicated ? 0 : history.TermOfApplied(result.Index);
-                result = result with { Times = new ProposalTimes(term, request.Began, request.FirstSent, now) };
+                result = result with { Times = new ProposalTimes(term, completion.Began, request.FirstSent, now) };
             }
             call.Succeed(result);
         }
@@ -53,7 +53,7 @@ internal static class CallCompletion
                     ? null
                     : $"write {completion.Id.Sequence} of {(request.Client is null ? "this member's" : "the client's")} session {completion.Id.Session}"
             );
-            error.Waited = history is null ? TimeSpan.Zero : TimeSpan.FromTicks((now - request.Began) / 100);
+            error.Waited = history is null ? TimeSpan.Zero : TimeSpan.FromTicks((now - completion.Began) / 100);
             call.Fail(error);
         }
     }

@@ -1,4 +1,5 @@
 using Loom.Raft.Platform;
+using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 
 namespace Loom.Raft.Host;
@@ -13,6 +14,9 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
     private readonly object gate = new();
     private readonly List<MemberId> heard = [];
     private List<ReplicaEvent> filling = [];
+
+    // The newest write that waits. Only this one takes further writes, so all keep the order of their calls.
+    private ProposalRequest? lastWrite;
     private long bytes;
     private int waiting;
     private int count;
@@ -43,7 +47,29 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
             }
             Fill(happened);
             bytes += size;
+            lastWrite = (happened as ProposalRequested)?.Request ?? lastWrite;
             return true;
+        }
+    }
+
+    /// <summary>
+    /// Adds a write to the newest one that waits (P7). The loop comes for that one anyway, so nothing waits longer. Null:
+    /// the write needs a request of its own.
+    /// </summary>
+    public ProposalRequest? TryJoin(
+        ReadOnlySpan<byte> write,
+        bool isReserved,
+        int? history,
+        object caller,
+        long began,
+        out int part
+    )
+    {
+        lock (gate)
+        {
+            part = closed || IsFull ? 0 : lastWrite?.Join(write, isReserved, history, caller, began) ?? 0;
+            (bytes, count) = part > 0 ? (bytes + write.Length, count + 1) : (bytes, count);
+            return part > 0 ? lastWrite : null;
         }
     }
 
@@ -114,7 +140,7 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
         lock (gate)
         {
             List<ReplicaEvent> taken = filling;
-            filling = empty;
+            (filling, lastWrite) = (empty, null);
             count = 0;
             bytes = 0;
             heard.Clear();

@@ -1,5 +1,6 @@
 using Loom.Platform;
 using Loom.Raft.Model;
+using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
 
@@ -78,6 +79,22 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <inheritdoc cref="TryPost"/>
     public bool TryWrite(CallerEvent write, long bytes) => Context.Writes.TryEnter(write, bytes);
 
+    /// <summary>A write with an entry of its own.</summary>
+    public ValueTask<ProposalResult> Propose(
+        ProposalBody body,
+        bool isReserved,
+        ClientProposal? client,
+        CancellationToken cancellationToken
+    ) => Propose(default, body, isReserved, client, cancellationToken);
+
+    /// <inheritdoc cref="IRaftNode.ShareAsync"/>
+    public ValueTask<ProposalResult> Share(
+        ReadOnlySpan<byte> write,
+        bool isReserved,
+        int history,
+        CancellationToken cancellationToken
+    ) => Propose(write, new() { History = history }, isReserved, null, cancellationToken);
+
     /// <summary>For a call that the inbox did not take: the inbox is full, or the member has stopped.</summary>
     public RaftException Refusal() =>
         CallErrors.Of(
@@ -129,6 +146,58 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
             },
             (this, abandoned)
         );
+
+    /// <summary>The bytes are either in <paramref name="shared"/> or in <paramref name="body"/>.</summary>
+    private ValueTask<ProposalResult> Propose(
+        ReadOnlySpan<byte> shared,
+        ProposalBody body,
+        bool isReserved,
+        ClientProposal? client,
+        CancellationToken cancellationToken
+    )
+    {
+        if (cancellationToken.IsCancellationRequested)
+        {
+            return ValueTask.FromException<ProposalResult>(CallErrors.CancelledBefore());
+        }
+
+        Call<ProposalResult> call = Calls.Proposals.Rent();
+        ValueTask<ProposalResult> task = call.Task;
+        ProposalAbandoned? abandoned = cancellationToken.CanBeCanceled ? new() : null;
+        call.CancelWith(abandoned is null ? default : Abandoning(abandoned, cancellationToken));
+        (long now, int part) = (Now, 0);
+        ProposalRequest? request = shared.IsEmpty
+            ? null
+            : Context.Inbox.TryJoin(shared, isReserved, body.History, call, now, out part);
+        if (request is null)
+        {
+            body = shared.IsEmpty ? body : new(shared) { History = body.History };
+            request = new(body, now + (Context.Options.RequestTimeout.Ticks * 100), isReserved, call)
+            {
+                Began = now,
+                Client = client,
+                MayShare = !shared.IsEmpty,
+            };
+            if (!TryWrite(new ProposalRequested(request), body.Payload.Length))
+            {
+                call.Fail(Refusal());
+                return task;
+            }
+        }
+
+        // The token may have fired before the event named the request. The barrier keeps both sides from missing the other.
+        if (abandoned is not null)
+        {
+            abandoned.Name(request, part);
+            Interlocked.MemoryBarrier();
+            if (cancellationToken.IsCancellationRequested)
+            {
+                Post(abandoned);
+            }
+        }
+
+        return task;
+    }
 
     /// <summary>The time to close counts from now.</summary>
     protected void BeginClosing() => closeBy = Now + Context.Settings.CloseLimit;

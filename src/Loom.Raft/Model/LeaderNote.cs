@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Loom.Raft.Options;
 
 namespace Loom.Raft.Model;
 
@@ -17,8 +18,14 @@ internal readonly record struct LeaderNote(ulong Process, long StartedAt, ulong 
     private const int Bytes = 24;
 
     /// <summary>The hash of the token admits an observer, and a backup must not give it away. So it is hashed again.</summary>
+    /// <remarks>The default token is no secret. So a member without secrets does not load OpenSSL.</remarks>
     public static ulong ProofOf(ulong tokenHash)
     {
+        if (tokenHash == InitialConfiguration.TokenHash(RaftOptionTable.ClusterToken.Default))
+        {
+            return tokenHash;
+        }
+
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, tokenHash);
         return BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(bytes));

@@ -12,20 +12,26 @@ namespace Loom.Raft.Model;
 /// <param name="Newest">The entry at <paramref name="Index"/>; null: it is applied, or not known here.</param>
 internal sealed record ReadLease(long Term, long Until, long Index, long Applied, PendingEntry? Newest)
 {
+    /// <summary>Writes that a reader looks through at most. It waits for older ones, whatever they write.</summary>
+    public const int MaxPending = 1024;
+
     /// <summary>The newest entry that a read must wait for; 0: it waits for none.</summary>
     /// <param name="scope">What the read looks at.</param>
     /// <param name="affects">Whether a command may change the result of that read.</param>
     public long IndexFor<TScope>(TScope scope, Func<PendingEntry, TScope, bool> affects)
     {
-        PendingEntry? entry = Newest;
-        for (long index = Index; index > Applied; index--, entry = entry.Previous)
+        // Writes that share an entry have the same index. The chain ends only between two entries.
+        (long unknown, int seen) = (Index, 0);
+        for (PendingEntry? entry = Newest; entry is not null && entry.Index > Applied; entry = entry.Previous)
         {
-            if (entry is null || (entry.IsCommand && affects(entry, scope)))
+            if (++seen > MaxPending || (entry.IsCommand && affects(entry, scope)))
             {
-                return index;
+                return entry.Index;
             }
+
+            unknown = entry.Index - 1;
         }
 
-        return 0;
+        return unknown > Applied ? unknown : 0;
     }
 }

@@ -131,7 +131,7 @@ internal sealed class ObserverCore
                 proposer.Submit(now, e.Request, RefusalOf(e.Request));
                 break;
             case ProposalAbandoned e:
-                proposer.Abandon(e.Request);
+                proposer.Abandon(e.Request, e.Part);
                 break;
             case ReadRequested e:
                 reads.Submit(now, e.Request, Refusal, term: 0);

@@ -1,8 +1,6 @@
 using System.Buffers.Binary;
 using Loom.Platform;
 using Loom.Raft.Model;
-#if LOOM_MUTATIONS
-#endif
 
 namespace Loom.Raft.Proposals;
 
@@ -11,9 +9,11 @@ namespace Loom.Raft.Proposals;
 /// <code>
 ///  0        2   3   4            8               16              24              32
 /// +--------+---+---+------------+---------------+---------------+---------------+----------
-/// | "LE"   | 1 | 0 | CRC32C     | session  i64  | sequence i64  | floor    i64  | payload …
+/// | "LE"   | 1 | n | CRC32C     | session  i64  | sequence i64  | floor    i64  | payload …
 /// +--------+---+---+------------+---------------+---------------+---------------+----------
-///   magic  ver  0    over kind, bytes 0-3 and everything from 8 on
+///   magic  ver       over kind, bytes 0-3 and everything from 8 on
+///
+/// n: so many further writes share the entry, each with the next sequence (EntryParts)
 ///
 ///              session          sequence                  floor
 /// Command      its session      its number in it          all below are settled (P1)
@@ -41,12 +41,12 @@ internal static class Envelope
         Seal(kind, id, floor, new ProposalBody(payload));
 
     /// <summary>Writes the envelope in front of the payload. From now on the bytes must not change.</summary>
-    public static byte[] Seal(EntryKind kind, ProposalId id, long floor, ProposalBody body)
+    public static byte[] Seal(EntryKind kind, ProposalId id, long floor, ProposalBody body, int writes = 1)
     {
         Span<byte> span = body.Bytes;
         BinaryPrimitives.WriteUInt16LittleEndian(span, Magic);
         span[2] = Version;
-        span[3] = 0;
+        span[3] = (byte)(writes - 1);
         BinaryPrimitives.WriteInt64LittleEndian(span[8..], id.Session);
         BinaryPrimitives.WriteInt64LittleEndian(span[16..], id.Sequence);
         BinaryPrimitives.WriteInt64LittleEndian(span[24..], floor);
@@ -90,7 +90,7 @@ internal static class Envelope
         {
             problem = $"a body of {body.Length} bytes is no envelope of kind {kind}";
         }
-        else if (BinaryPrimitives.ReadUInt16LittleEndian(body) != Magic || body[2] != Version || body[3] != 0)
+        else if (BinaryPrimitives.ReadUInt16LittleEndian(body) != Magic || body[2] != Version)
         {
             problem = $"unknown envelope format {body[0]:x2}{body[1]:x2} version {body[2]}";
         }
@@ -98,9 +98,19 @@ internal static class Envelope
         {
             problem = $"checksum is {Checksum(kind, body):x8} where {stored:x8} is stored";
         }
+        else if (
+            CountOf(body) is > 1 and int writes
+            && (kind != EntryKind.Command || !EntryParts.AreWhole(body[HeaderBytes..], writes))
+        )
+        {
+            problem = $"it does not hold the {writes} writes that it names";
+        }
 
         return problem.Length == 0;
     }
+
+    /// <summary>How many writes share the entry.</summary>
+    public static int CountOf(ReadOnlySpan<byte> body) => body[3] + 1;
 
     public static ReadOnlyMemory<byte> Payload(ReadOnlyMemory<byte> body) => body[HeaderBytes..];
 

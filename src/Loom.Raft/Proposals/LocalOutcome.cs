@@ -12,4 +12,11 @@ internal readonly record struct LocalOutcome(
     SessionVerdict Verdict,
     Outcome Outcome,
     object? Result
-);
+)
+{
+    /// <summary>Of a shared entry: what each write did. All have the same verdict.</summary>
+    public PartOutcome[]? Parts { get; init; }
+}
+
+/// <summary>What one write of a shared entry did.</summary>
+internal readonly record struct PartOutcome(Outcome Outcome, object? Result);

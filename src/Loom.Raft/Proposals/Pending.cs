@@ -55,6 +55,9 @@ internal sealed class Pending
     /// <summary>Null once its caller has its result; the proposal may still have to be settled (P1).</summary>
     public ProposalRequest? Request { get; set; }
 
+    /// <summary>Its writes. Each has a sequence, from that of <see cref="Id"/> on (P7).</summary>
+    public int Count { get; init; } = 1;
+
     public ProposalId Id { get; set; }
 
     /// <summary>It belongs to the session of a client. It is followed only while its caller waits (P6).</summary>

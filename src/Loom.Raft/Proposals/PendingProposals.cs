@@ -16,14 +16,16 @@ internal sealed class PendingProposals(int capacity)
 
     public long Next { get; private set; } = 1;
 
-    public bool IsFull => Next - Floor >= ring.Length;
+    /// <summary>The window has so many free numbers.</summary>
+    public bool Fits(int count) => Next + count - Floor <= ring.Length;
 
-    /// <summary>Gives the proposal the next number.</summary>
+    /// <summary>Gives the proposal the next number for each of its writes. It is found by the first one, which is returned.</summary>
     public long Add(Pending pending)
     {
-        Debug.Assert(!IsFull, "the window is full (P1)");
+        Debug.Assert(Fits(pending.Count), "the window is full (P1)");
         ring[Slot(Next)] = pending;
-        return Next++;
+        Next += pending.Count;
+        return Next - pending.Count;
     }
 
     /// <summary>The unsettled proposal with this number, or null.</summary>

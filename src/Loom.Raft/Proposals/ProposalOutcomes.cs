@@ -59,7 +59,7 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
             if (responses.Decisions[i] is { } decision)
             {
                 ended |= decision.Verdict == SessionVerdict.SessionExpired && !pending.IsOfClient;
-                Finish(pending, index, decision);
+                Finish(pending, index, [.. responses.Decisions.Skip(i).Take(pending.Count)]);
             }
         }
 
@@ -81,7 +81,7 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
                     deduplicated ? null : outcome.Result,
                     deduplicated
                 );
-                unsettled.Complete(pending, 0, default, result);
+                unsettled.Complete(pending, 0, default, result, outcome.Parts);
                 unsettled.Settle(pending);
                 break;
             case SessionVerdict.SessionExpired when pending.IsOfClient:
@@ -98,13 +98,21 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
         }
     }
 
-    private void Finish(Pending pending, long index, in SessionDecision decision)
+    /// <summary>One decision for each write. Those of an entry are applied together, so they have one verdict.</summary>
+    private void Finish(Pending pending, long index, SessionDecision?[] decisions)
     {
+        SessionDecision decision = decisions[0]!.Value;
         switch (decision.Verdict)
         {
-            case SessionVerdict.Repeat:
+            case SessionVerdict.Repeat when Array.TrueForAll(decisions, one => one?.Verdict == SessionVerdict.Repeat):
                 ProposalResult result = new(index, decision.Outcome, null, Deduplicated: true);
-                unsettled.Complete(pending, 0, default, result);
+                unsettled.Complete(
+                    pending,
+                    0,
+                    default,
+                    result,
+                    Array.ConvertAll(decisions, one => new PartOutcome(one!.Value.Outcome, null))
+                );
                 unsettled.Settle(pending);
                 break;
             case SessionVerdict.SessionExpired when pending.IsOfClient:

@@ -10,8 +10,9 @@ internal sealed class ProposalQueue(ReplicaOptions options)
     private readonly Queue<Pending> waiting = new();
     private readonly Queue<Pending> restarted = new();
     private long bytes;
+    private int waitingWrites;
 
-    public int Count => waiting.Count + restarted.Count;
+    public int Count => waitingWrites + restarted.Count;
 
     /// <summary>The reserve lets a full system still delete, compact and change members (S6).</summary>
     /// <param name="request">What asks for a place.</param>
@@ -21,13 +22,14 @@ internal sealed class ProposalQueue(ReplicaOptions options)
         bool reserved = request.IsReserved;
         int places = options.MaxWaitingProposals + (reserved ? options.MaxWaitingProposals / 8 : 0);
         long room = options.MaxProposalQueueBytes + (reserved ? options.MaxProposalQueueBytes / 8 : 0);
-        return waiting.Count + others >= places || bytes + request.Payload.Length > room;
+        return waitingWrites + others >= places || bytes + request.Payload.Length > room;
     }
 
     public void Enqueue(Pending pending)
     {
         Hold(pending);
         waiting.Enqueue(pending);
+        waitingWrites += pending.Count;
     }
 
     /// <summary>Counts its bytes until <see cref="Release"/>.</summary>
@@ -39,8 +41,26 @@ internal sealed class ProposalQueue(ReplicaOptions options)
     /// <summary>Its bytes are free again: the proposal is settled, or its caller does not wait any more.</summary>
     public void Release(Pending pending) => bytes -= pending.Payload.Length;
 
-    /// <summary>The next proposal whose caller still waits.</summary>
-    public Pending? Take() => Take(restarted) ?? Take(waiting);
+    /// <summary>The next proposal whose caller still waits, if the window has numbers for it.</summary>
+    public Pending? Take(PendingProposals window)
+    {
+        while ((restarted.Count > 0 ? restarted : waiting) is var queue && queue.TryPeek(out Pending? next))
+        {
+            if (next.State == PendingState.Waiting && !window.Fits(next.Count))
+            {
+                break;
+            }
+
+            _ = queue.Dequeue();
+            waitingWrites -= queue == waiting ? next.Count : 0;
+            if (next.State == PendingState.Waiting)
+            {
+                return next;
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Every one that waits; abandoned ones too.</summary>
     public void ForEach<T>(T arguments, Action<T, Pending> act)
@@ -54,18 +74,5 @@ internal sealed class ProposalQueue(ReplicaOptions options)
         {
             act(arguments, pending);
         }
-    }
-
-    private static Pending? Take(Queue<Pending> queue)
-    {
-        while (queue.TryDequeue(out Pending? pending))
-        {
-            if (pending.State == PendingState.Waiting)
-            {
-                return pending;
-            }
-        }
-
-        return null;
     }
 }

@@ -5,7 +5,7 @@ namespace Loom.Raft.Proposals;
 
 /// <summary>
 /// A caller's wish to have a payload applied. The driver makes it, hands it over in <see cref="ProposalRequested"/> and
-/// never touches it until its completion.
+/// never touches it until its completion. Until the loop takes it, further writes may join it (P7).
 /// </summary>
 /// <param name="payload">The application's bytes; not changed by anyone from now on.</param>
 /// <param name="deadline">Absolute, ns: then the caller learns NotApplied or Unknown (P3).</param>
@@ -24,7 +24,7 @@ internal sealed class ProposalRequest(
     public ProposalRequest(ProposalBody body, long deadline, bool isReserved, object? caller)
         : this(body.Payload, deadline, isReserved, caller) => unsealed = body;
 
-    public ReadOnlyMemory<byte> Payload { get; } = payload;
+    public ReadOnlyMemory<byte> Payload { get; private set; } = payload;
 
     public long Deadline { get; } = deadline;
 
@@ -44,6 +44,50 @@ internal sealed class ProposalRequest(
     /// <summary>When it first left for a leader elsewhere, in ns; 0: never. Only for reports.</summary>
     public long FirstSent { get; set; }
 
+    /// <summary>Further writes may join it. No outcome of these may wait for data, because an entry cannot pause in the middle.</summary>
+    public bool MayShare { get; init; }
+
+    /// <summary>Null: it has one write.</summary>
+    public SharedWrites? Shared { get; private set; }
+
+    /// <summary>Its writes.</summary>
+    public int Count => Shared?.Count ?? 1;
+
+    /// <summary>Before the loop has it: adds a write. Returns its number, from 1 on; 0: it does not fit here.</summary>
+    public int Join(ReadOnlySpan<byte> write, bool reserved, int? history, object? writer, long began)
+    {
+        if (!MayShare || reserved != IsReserved || history != History)
+        {
+            return 0;
+        }
+
+        if (Shared is null)
+        {
+            Shared = new();
+            _ = Shared.TryAdd(Payload.Span, Caller, Began);
+        }
+
+        return Shared.TryAdd(write, writer, began) ? Shared.Count - 1 : 0;
+    }
+
+    /// <summary>The loop has it: no further write joins.</summary>
+    internal void Close()
+    {
+        if (Shared is not null)
+        {
+            unsealed = Shared.Close() with { History = History };
+            Payload = unsealed.Payload;
+        }
+    }
+
+    /// <summary>The next envelope leaves this write out. The bytes are copied, because a message may hold the earlier body.</summary>
+    internal void Withdraw(int part)
+    {
+        unsealed = new(Payload.Span) { History = History };
+        EntryParts.Withdraw(unsealed.Bytes.AsSpan(Envelope.HeaderBytes), part);
+        Payload = unsealed.Payload;
+    }
+
     /// <summary>The proposer's record of it, so that abandoning needs no search.</summary>
     internal Pending? Pending { get; set; }
 
@@ -52,7 +96,7 @@ internal sealed class ProposalRequest(
     {
         ProposalBody body = unsealed.Bytes is null ? new(Payload.Span) : unsealed;
         unsealed = default;
-        return Envelope.Seal(kind, id, floor, body);
+        return Envelope.Seal(kind, id, floor, body, Count);
     }
 }
 
@@ -70,5 +114,13 @@ internal readonly record struct ProposalCompletion(
     ProposalResult Result
 )
 {
+    /// <summary>Which write of the request.</summary>
+    public int Part { get; init; }
+
+    public object? Caller => Request.Shared is { } shared ? shared[Part].Caller : Request.Caller;
+
+    /// <inheritdoc cref="ProposalRequest.Began"/>
+    public long Began => Request.Shared is { } shared ? shared[Part].Began : Request.Began;
+
     public bool Succeeded => Error == 0;
 }

@@ -40,6 +40,7 @@ internal sealed class Proposer
     /// </summary>
     public void Submit(long now, ProposalRequest request, RaftErrorCode gate)
     {
+        request.Close();
         RaftErrorCode refusal =
             gate != 0 ? gate
             : request.Payload.Length > options.MaxProposalBytes ? RaftErrorCode.TooLarge
@@ -65,9 +66,18 @@ internal sealed class Proposer
     }
 
     /// <summary>The caller leaves: it learns what is known now.</summary>
-    public void Abandon(ProposalRequest request)
+    public void Abandon(ProposalRequest? request, int part = 0)
     {
-        if (request.Pending is { } pending && ReferenceEquals(pending.Request, request))
+        if (request?.Pending is not { } pending || pending.Request != request || request.Shared?.HasLeft(part) == true)
+        {
+            return;
+        }
+
+        if (request.Shared?.Waiting > 1)
+        {
+            unsettled.Leave(pending, part);
+        }
+        else
         {
             unsettled.Conclude(pending, RaftErrorCode.DeadlineExceeded);
         }

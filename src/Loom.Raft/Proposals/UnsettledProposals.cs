@@ -76,7 +76,7 @@ internal sealed class UnsettledProposals(
         {
             return queue.Count > 0 ? opening.Begin() : null;
         }
-        if (numbered.IsFull || queue.Take() is not { } pending)
+        if (queue.Take(numbered) is not { } pending)
         {
             return null;
         }
@@ -105,7 +105,7 @@ internal sealed class UnsettledProposals(
         {
             if (numbered.Find(number) is { } pending)
             {
-                ids.Add(pending.Id);
+                ids.AddRange(Enumerable.Range(0, pending.Count).Select(part => IdOf(pending.Id, part)));
             }
         }
 
@@ -125,16 +125,46 @@ internal sealed class UnsettledProposals(
 
     /// <summary>Refuses a request that is in no list yet.</summary>
     public void Refuse(ProposalRequest request, RaftErrorCode code) =>
-        completions.Add(new ProposalCompletion(request, default, code, WriteOutcome.NotApplied, default));
+        Complete(new ProposalCompletion(request, default, code, WriteOutcome.NotApplied, default), null);
 
-    /// <summary>Gives the caller its result, if it still waits. The proposal stays until it is settled (P1).</summary>
-    public void Complete(Pending pending, RaftErrorCode error, WriteOutcome known, in ProposalResult result)
+    /// <summary>Gives the callers that still wait their results. The proposal stays until it is settled (P1).</summary>
+    /// <remarks>If a shared entry was applied, <paramref name="parts"/> has what each of its writes did.</remarks>
+    public void Complete(
+        Pending pending,
+        RaftErrorCode error,
+        WriteOutcome known,
+        in ProposalResult result,
+        PartOutcome[]? parts = null
+    )
     {
         if (pending.Request is { } request)
         {
             request.Pending = null;
             pending.Request = null;
-            completions.Add(new ProposalCompletion(request, pending.Id, error, known, result));
+            Complete(new ProposalCompletion(request, pending.Id, error, known, result), parts);
+        }
+    }
+
+    /// <summary>
+    /// One of several callers of a shared entry stops waiting. If no attempt is open, its write is withdrawn, and so not
+    /// applied (P3). The others keep their numbers, and so their order.
+    /// </summary>
+    public void Leave(Pending pending, int part)
+    {
+        ProposalRequest request = pending.Request!;
+        request.Shared!.Leave(part);
+        bool withdraws = pending.NoOpenAttempt;
+        WriteOutcome known = withdraws ? WriteOutcome.NotApplied : WriteOutcome.Unknown;
+        completions.Add(
+            new(request, IdOf(pending.Id, part), RaftErrorCode.DeadlineExceeded, known, default) { Part = part }
+        );
+#if LOOM_MUTATIONS
+        withdraws &= !Diagnostics.Mutations.On("P7-leave-without-withdrawing");
+#endif
+        if (withdraws)
+        {
+            request.Withdraw(part);
+            pending.Body = pending.Body.IsEmpty ? default : request.Seal(pending.Kind, pending.Id, numbered.Floor);
         }
     }
 
@@ -231,6 +261,32 @@ internal sealed class UnsettledProposals(
     /// <summary>Calls for everything that waits for a number.</summary>
     public void ForEachWaiting<T>(T arguments, Action<T, Pending> act) => queue.ForEach(arguments, act);
 
+    private static ProposalId IdOf(ProposalId first, int part) => first with { Sequence = first.Sequence + part };
+
+    private void Complete(in ProposalCompletion first, PartOutcome[]? parts)
+    {
+        if (first.Request.Shared is not { } shared)
+        {
+            completions.Add(first);
+            return;
+        }
+
+        for (int part = 0; part < shared.Count; part++)
+        {
+            if (!shared.HasLeft(part))
+            {
+                ProposalResult own = parts is null
+                    ? first.Result
+                    : first.Result with
+                    {
+                        Outcome = parts[part].Outcome,
+                        Result = parts[part].Result,
+                    };
+                completions.Add(first with { Part = part, Id = IdOf(first.Id, part), Result = own });
+            }
+        }
+    }
+
     private static Pending Begin(EntryKind kind, ReadOnlyMemory<byte> payload, ProposalRequest request)
     {
         Pending pending = new()
@@ -238,6 +294,7 @@ internal sealed class UnsettledProposals(
             Kind = kind,
             Payload = payload,
             Request = request,
+            Count = request.Count,
         };
         request.Pending = pending;
         return pending;
@@ -254,7 +311,7 @@ internal sealed class UnsettledProposals(
     /// <summary>Breaks P1: the same write once more, under another number.</summary>
     public bool Renumber(Pending pending)
     {
-        if (pending.Kind != EntryKind.Command || numbered.IsFull || pending.Request is not { } request)
+        if (pending.Kind != EntryKind.Command || !numbered.Fits(pending.Count) || pending.Request is not { } request)
         {
             return false;
         }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
+using System.Runtime.InteropServices;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Sessions;
@@ -19,7 +20,10 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     private CommittedEntry[] batch = new CommittedEntry[256];
     private ApplyResult[] results = new ApplyResult[256];
     private int[] positions = new int[256];
-    private ReadOnlyMemory<byte>[] payloads = new ReadOnlyMemory<byte>[256];
+    private readonly List<ReadOnlyMemory<byte>> payloads = [];
+
+    // Where the decisions of each entry begin, and behind the last entry their end. A shared entry has one for each write.
+    private readonly List<int> starts = [];
     private readonly List<StateMark> marks = [];
     private int gathered;
     private HeaviestEntry heaviest;
@@ -76,23 +80,20 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     /// </summary>
     public bool TryReserve(ApplyWork work, out string? obstacle)
     {
-        int count = 0;
-        if (payloads.Length < work.Entries.Count)
-        {
-            payloads = new ReadOnlyMemory<byte>[Math.Max(work.Entries.Count, payloads.Length * 2)];
-        }
-
         for (int i = 0; i < work.Entries.Count; i++)
         {
             Entry entry = work.Entries[i];
             if (entry.Kind == EntryKind.Command && entry.Body.Length >= Envelope.HeaderBytes)
             {
-                payloads[count++] = Envelope.Payload(entry.Body);
+                foreach (ReadOnlyMemory<byte> write in new EntryParts(entry.Body))
+                {
+                    payloads.Add(write);
+                }
             }
         }
 
-        bool there = machine.TryReserve(payloads.AsSpan(0, count), out obstacle);
-        Array.Clear(payloads, 0, count);
+        bool there = machine.TryReserve(CollectionsMarshal.AsSpan(payloads), out obstacle);
+        payloads.Clear();
         return there;
     }
 
@@ -111,7 +112,10 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     public HeaviestEntry Heaviest => heaviest;
 
     /// <summary>What an entry asked for, in words.</summary>
-    public string Describe(in Entry entry) => machine.Describe(Envelope.Payload(entry.Body).Span);
+    public string Describe(in Entry entry) =>
+        Envelope.CountOf(entry.Body.Span) is > 1 and int writes
+            ? $"{writes} writes"
+            : machine.Describe(Envelope.Payload(entry.Body).Span);
 
     /// <summary>
     /// Applies one work. After an exception this replica is broken (decision 0030): report <see cref="HostFailed"/>.
@@ -120,7 +124,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     {
         IReadOnlyList<Entry> entries = work.Entries;
         lineage = lineage.After(entries);
-        Reserve(entries.Count);
+        Reserve(entries);
         gathered = 0;
         heaviest = default;
         int local = 0;
@@ -140,7 +144,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
             }
 
             Decide(
-                i,
+                starts[i],
                 entry,
                 local < work.Local.Count && work.Local[local] is { WantsResult: true } mine && mine.Position == i
             );
@@ -149,7 +153,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         ApplyGathered();
         for (int i = 0; i < entries.Count; i++)
         {
-            Fold(entries[i].Index, decided[i]);
+            Fold(entries[i].Index, DecisionsOf(i));
         }
 
         return Report(work);
@@ -227,17 +231,38 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
                 new SessionOwner(member, (ulong)header.Floor, (ulong)header.Id.Sequence)
             );
         }
-        else if (MustApply(entry, header, ref decision))
+        else
         {
-            positions[gathered] = position;
-            batch[gathered++] = new CommittedEntry(
-                entry.Index,
-                entry.Term,
-                entry.ClusterTime,
-                entry.Kind,
-                Envelope.Payload(entry.Body),
-                wantsResult
-            );
+            DecideWrites(position, entry, header, wantsResult);
+        }
+    }
+
+    /// <summary>Each write has its own sequence, and so its own place in the session (P7).</summary>
+    private void DecideWrites(int position, in Entry entry, EnvelopeHeader header, bool wantsResult)
+    {
+        int part = Envelope.CountOf(entry.Body.Span) > 1 ? 1 : 0;
+        foreach (ReadOnlyMemory<byte> write in new EntryParts(entry.Body))
+        {
+            decided[position] = new Decided { Id = header.Id };
+            if (MustApply(entry, header, ref decided[position]))
+            {
+                if (part > 0 && write.IsEmpty)
+                {
+                    // Its caller has withdrawn it.
+                    sessions.Record(header.Id, default);
+                }
+                else
+                {
+                    positions[gathered] = position;
+                    batch[gathered++] = new(entry.Index, entry.Term, entry.ClusterTime, entry.Kind, write, wantsResult)
+                    {
+                        Part = part,
+                    };
+                }
+            }
+
+            header = header with { Id = header.Id with { Sequence = header.Id.Sequence + 1 } };
+            (position, part) = (position + 1, part + 1);
         }
     }
 
@@ -306,9 +331,24 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
 
     /// <summary>
     /// applyHash(i) = H(applyHash(i-1), index, batch hash, verdict, outcome): defined at every index, also where the
-    /// machine saw nothing (S5).
+    /// machine saw nothing (S5). A shared entry folds once for each write.
     /// </summary>
-    private void Fold(long index, in Decided decision)
+    private void Fold(long index, ReadOnlySpan<Decided> decisions)
+    {
+        foreach (ref readonly Decided decision in decisions)
+        {
+            ApplyHash = Link(index, decision);
+        }
+
+        AppliedIndex = index;
+        Observer?.Invoke(index, ApplyHash);
+        if (index % MarkInterval == 0)
+        {
+            marks.Add(new StateMark(index, ApplyHash));
+        }
+    }
+
+    private UInt128 Link(long index, in Decided decision)
     {
         Span<byte> bytes = stackalloc byte[72];
         bytes.Clear();
@@ -320,13 +360,20 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         BinaryPrimitives.WriteInt64LittleEndian(bytes[48..], decision.Outcome.Revision);
         BinaryPrimitives.WriteInt64LittleEndian(bytes[56..], decision.Outcome.Extra);
         bytes[64] = (byte)decision.Verdict;
-        ApplyHash = XxHash128.HashToUInt128(bytes);
-        AppliedIndex = index;
-        Observer?.Invoke(index, ApplyHash);
-        if (index % MarkInterval == 0)
+        return XxHash128.HashToUInt128(bytes);
+    }
+
+    private ReadOnlySpan<Decided> DecisionsOf(int entry) => decided.AsSpan(starts[entry]..starts[entry + 1]);
+
+    private static PartOutcome[] PartsOf(ReadOnlySpan<Decided> decisions)
+    {
+        PartOutcome[] parts = new PartOutcome[decisions.Length];
+        for (int i = 0; i < parts.Length; i++)
         {
-            marks.Add(new StateMark(index, ApplyHash));
+            parts[i] = new(decisions[i].Outcome, decisions[i].Result);
         }
+
+        return parts;
     }
 
     private AppliedBatch Report(ApplyWork work)
@@ -339,7 +386,8 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         {
             int position = work.Local[i].Position;
             Entry entry = work.Entries[position];
-            ref Decided decision = ref decided[position];
+            ReadOnlySpan<Decided> decisions = DecisionsOf(position);
+            ref readonly Decided decision = ref decisions[0];
             mine[i] = new LocalOutcome(
                 entry.Index,
                 entry.Term,
@@ -348,20 +396,34 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
                 decision.Verdict,
                 decision.Outcome,
                 decision.Result
-            );
+            )
+            {
+                Parts = decisions.Length > 1 ? PartsOf(decisions) : null,
+            };
         }
 
         // Results and payloads must not live on in the scratch arrays.
-        Array.Clear(decided, 0, work.Entries.Count);
-        Array.Clear(batch, 0, work.Entries.Count);
-        Array.Clear(results, 0, work.Entries.Count);
+        Array.Clear(decided, 0, starts[^1]);
+        Array.Clear(batch, 0, starts[^1]);
+        Array.Clear(results, 0, starts[^1]);
         StateMark[] passed = [.. marks];
         marks.Clear();
         return new AppliedBatch(last.Index, last.Term, last.ClusterTime, ApplyHash, mine, passed);
     }
 
-    private void Reserve(int count)
+    private void Reserve(IReadOnlyList<Entry> entries)
     {
+        int count = 0;
+        starts.Clear();
+        for (int i = 0; i < entries.Count; i++)
+        {
+            starts.Add(count);
+            count += entries[i] is { Kind: EntryKind.Command, Body: { Length: >= Envelope.HeaderBytes } body }
+                ? Envelope.CountOf(body.Span)
+                : 1;
+        }
+
+        starts.Add(count);
         if (count > decided.Length)
         {
             int size = Math.Max(count, decided.Length * 2);

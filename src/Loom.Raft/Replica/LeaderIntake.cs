@@ -56,7 +56,6 @@ internal sealed class LeaderIntake(
         for (int m = 0; m < forwarded.Count; m++)
         {
             IReadOnlyList<ProposalItem> bodies = forwarded[m].Items;
-            origin.Add(forwarded[m].From, bodies.Count);
             senders.Add(forwarded[m].From);
             receipts[m] = new ProposalResponse[bodies.Count];
             for (int i = 0; i < bodies.Count; i++)
@@ -66,13 +65,14 @@ internal sealed class LeaderIntake(
                 {
                     items.Add(new ProposalItem((ulong)items.Count, bodies[i].Kind, bodies[i].Body));
                     origins.Add((m, i));
+                    origin.Add(forwarded[m].From, Envelope.CountOf(bodies[i].Body.Span));
                 }
             }
         }
 
-        origin.Add(self, Local.Count);
         foreach (Pending pending in Local)
         {
+            origin.Add(self, pending.Count);
             items.Add(new ProposalItem((ulong)items.Count, pending.Kind, pending.Body));
         }
 

@@ -18,10 +18,7 @@ internal sealed class LeaseReads(
     CallGate gate
 )
 {
-    /// <summary>Entries that a reader looks through at most. It waits for older ones, whatever they write.</summary>
-    private const int MaxPending = 1024;
-
-    /// <summary>Bytes of those entries at most, in batches of the applier: 64 MiB.</summary>
+    /// <summary>Bytes of the entries that readers look through at most, in batches of the applier: 64 MiB.</summary>
     private const int MaxPendingBatches = 16;
 
     private readonly Queue<PendingEntry> pending = new();
@@ -102,7 +99,7 @@ internal sealed class LeaseReads(
 
         if (held.IsInLog)
         {
-            KeepPending(Math.Max(Math.Max(applied, skipped), held.Index - MaxPending), held.Index);
+            KeepPending(Math.Max(Math.Max(applied, skipped), held.Index - ReadLease.MaxPending), held.Index);
         }
 
         if (
@@ -137,15 +134,7 @@ internal sealed class LeaseReads(
             IReadOnlyList<Entry> entries = log.Read(known + 1, last, options.MaxApplyBytes);
             foreach (Entry entry in entries)
             {
-                bool isCommand = entry.Kind == EntryKind.Command;
-                newest = new PendingEntry(
-                    entry.Index,
-                    isCommand,
-                    isCommand ? Envelope.Payload(entry.Body) : default,
-                    newest
-                );
-                pending.Enqueue(newest);
-                pendingBytes += newest.Payload.Length;
+                AddPending(entry);
             }
 
             if (entries.Count == 0 || pendingBytes > MaxPendingBatches * options.MaxApplyBytes)
@@ -154,6 +143,22 @@ internal sealed class LeaseReads(
                 skipped = last;
                 return;
             }
+        }
+    }
+
+    /// <summary>Each write of a shared entry stands there by itself. A withdrawn one stands for every key.</summary>
+    private void AddPending(in Entry entry)
+    {
+        if (entry.Kind != EntryKind.Command)
+        {
+            pending.Enqueue(newest = new PendingEntry(entry.Index, false, default, newest));
+            return;
+        }
+
+        foreach (ReadOnlyMemory<byte> write in new EntryParts(entry.Body))
+        {
+            pending.Enqueue(newest = new PendingEntry(entry.Index, true, write, newest));
+            pendingBytes += write.Length;
         }
     }
 

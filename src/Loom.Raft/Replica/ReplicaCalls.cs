@@ -67,7 +67,7 @@ internal sealed class ReplicaCalls(
 
                 break;
             case ProposalAbandoned e:
-                proposer.Abandon(e.Request);
+                proposer.Abandon(e.Request, e.Part);
                 break;
             case ReadAbandoned e:
                 reads.Abandon(e.Request);

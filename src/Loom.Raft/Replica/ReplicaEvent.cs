@@ -121,7 +121,24 @@ internal sealed record ProposalRequested(ProposalRequest Request) : CallerEvent;
 /// <summary>
 /// The caller no longer waits: completes it now with what is known (P3); the write itself goes on (P1).
 /// </summary>
-internal sealed record ProposalAbandoned(ProposalRequest Request) : CallerEvent;
+/// <remarks>A caller makes it before it knows which request it will join. Until then it changes nothing.</remarks>
+internal sealed record ProposalAbandoned : CallerEvent
+{
+    private volatile ProposalRequest? request;
+
+    public ProposalAbandoned(ProposalRequest? request = null, int part = 0) => Name(request, part);
+
+    public ProposalRequest? Request => request;
+
+    /// <summary>Read it after <see cref="Request"/>.</summary>
+    public int Part { get; private set; }
+
+    public void Name(ProposalRequest? joined, int part)
+    {
+        Part = part;
+        request = joined;
+    }
+}
 
 /// <summary>
 /// A caller on this member wants a linearizable barrier. Completed exactly once in <see cref="ReplicaEffects.Reads"/>.

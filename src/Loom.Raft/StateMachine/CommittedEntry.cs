@@ -1,7 +1,7 @@
 namespace Loom.Raft;
 
 /// <summary>An entry that the machine must apply.</summary>
-/// <param name="Index">Its index; grows strictly.</param>
+/// <param name="Index">Its index. It grows strictly, but for writes that share an entry (<see cref="Part"/>).</param>
 /// <param name="Term">Its term.</param>
 /// <param name="ClusterTime">Cluster time, ns since formation: the only clock that apply may read.</param>
 /// <param name="Kind">Command: no other kind is the machine's yet.</param>
@@ -16,4 +16,8 @@ public readonly record struct CommittedEntry(
     EntryKind Kind,
     ReadOnlyMemory<byte> Payload,
     bool WantsResult
-);
+)
+{
+    /// <summary>0: it is the whole entry. Else it is one write of a shared entry, and this is its number, from 1 on (P7).</summary>
+    internal int Part { get; init; }
+}

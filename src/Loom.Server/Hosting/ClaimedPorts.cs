@@ -1,6 +1,6 @@
+using System.IO.Hashing;
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Text;
 using Loom.Client.Options;
 using Loom.Platform;
@@ -35,7 +35,7 @@ internal sealed class ClaimedPorts : IDisposable
         try
         {
             // The path itself may be too long for a name.
-            Claim($"loom client socket {Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(socket.Path)))}");
+            Claim($"loom client socket {Convert.ToHexString(XxHash128.Hash(Encoding.UTF8.GetBytes(socket.Path)))}");
         }
         catch (SocketException)
         {

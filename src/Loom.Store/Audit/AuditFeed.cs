@@ -22,6 +22,7 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
 {
     // A record ends once its keys have so many bytes. Cursors name parts: every version must cut at the same keys.
     private const int PartBytes = 64 << 10;
+    private const int PartsOfWrite = 1_000_000;
     private const int BytesBesideKey = 3;
     private const int WriteBytes = 64 << 10;
     private const long ComplaintPause = 60_000;
@@ -52,14 +53,22 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
         if (command is not null && AuditChange.Of(command, batch) is { } change)
         {
             // The keys of an import were changed in etcd, at other revisions than the entry's.
-            Add(entry.Index, entry.ClusterTime, batch.Revision, change, batch.SetsImport ? [] : batch.Span);
+            Add(entry.Index, entry.ClusterTime, batch.Revision, change, batch.SetsImport ? [] : batch.Span, entry.Part);
         }
     }
 
     /// <summary>Adds the records of one entry: more than one if it changed many keys.</summary>
-    public void Add(long index, long clusterTime, long revision, in AuditChange change, ReadOnlySpan<Change> keys)
+    /// <remarks>Of a shared entry, <paramref name="write"/> is the number of the write. Each has its own range of parts.</remarks>
+    public void Add(
+        long index,
+        long clusterTime,
+        long revision,
+        in AuditChange change,
+        ReadOnlySpan<Change> keys,
+        int write = 0
+    )
     {
-        for (int part = 1; ; part++)
+        for (int part = (write * PartsOfWrite) + 1; ; part++)
         {
             int count = 0;
             for (int bytes = 0; count < keys.Length && bytes < PartBytes; count++)
@@ -67,7 +76,7 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
                 bytes += keys[count].Key.Length + BytesBesideKey;
             }
 
-            AuditPosition at = new(index, count == keys.Length ? AuditPosition.Whole : part);
+            AuditPosition at = new(index, count == keys.Length && write == 0 ? AuditPosition.Whole : part);
             if (at.IsAfter(last))
             {
                 MarkLoss();

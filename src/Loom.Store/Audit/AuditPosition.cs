@@ -4,7 +4,7 @@ namespace Loom.Store.Audit;
 
 /// <summary>
 /// A place in the feed, the same on every member: the index of an entry of the log, and a part of it. The last part of
-/// an entry is <see cref="Whole"/>, so its place is also "behind this entry".
+/// an entry with one write is <see cref="Whole"/>, so its place is also "behind this entry".
 /// </summary>
 internal readonly record struct AuditPosition(long Index, int Part)
 {

@@ -87,9 +87,6 @@ internal sealed class CommandFormatException(string message, bool isUnknownVersi
 /// </summary>
 internal static class CommandLimits
 {
-    /// <summary>etcd's default of --max-txn-ops.</summary>
-    public const int DefaultOperations = 128;
-
     /// <summary>
     /// No name of a user or role is decoded beyond this; the rule's own limit
     /// (<see cref="Model.AuthLimits.MaxNameBytes"/>) is lower.

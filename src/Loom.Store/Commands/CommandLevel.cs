@@ -8,9 +8,9 @@ namespace Loom.Store.Commands;
 /// </summary>
 internal static class CommandLevel
 {
-    /// <summary>What an encoded command needs. A test that invents a level takes a compaction for its new command.</summary>
-    public static int Of(ReadOnlySpan<byte> payload) =>
-        FeatureLevel.Newest == FeatureLevel.Invented && CommandWriter.KindOf(payload) == CommandKind.Compact
+    /// <summary>What a command needs. A test that invents a level takes a compaction for its new command.</summary>
+    public static int Of(Command command) =>
+        FeatureLevel.Newest == FeatureLevel.Invented && command is CompactCommand
             ? FeatureLevel.Invented
             : FeatureLevel.First;
 }

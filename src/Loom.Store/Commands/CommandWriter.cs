@@ -1,5 +1,4 @@
 using System.Buffers;
-using Loom.Raft.Proposals;
 using Loom.Store.Model;
 using MessagePack;
 
@@ -43,10 +42,8 @@ internal static class CommandWriter
 
     public static byte[] Encode(Command command) => Write(command).ToArray();
 
-    public static ProposalBody EncodeBody(Command command) => new(Write(command));
-
     /// <summary>The bytes are valid until this thread writes another command.</summary>
-    private static ReadOnlySpan<byte> Write(Command command)
+    public static ReadOnlySpan<byte> Write(Command command)
     {
         // Taken away while it is used: a list of operations is the caller's code, and may write, too.
         ArrayBufferWriter<byte> buffer = kept ?? new();
@@ -105,9 +102,16 @@ internal static class CommandWriter
         operation is PutOperation { ReadsRecord: true }
         || (operation is NestedOperation nested && ReadsValues(nested.Transaction));
 
+    /// <summary>
+    /// Whether it may share an entry (P7). Other kinds may take their entry's index for a name. A command that reads
+    /// values may have to wait for them (S9), and an entry cannot pause in the middle.
+    /// </summary>
+    public static bool MayShare(ReadOnlySpan<byte> payload) =>
+        KindOf(payload) is CommandKind.Put or CommandKind.Delete or CommandKind.Transaction && !ReadsValues(payload);
+
     /// <summary>The kind in words, for the log.</summary>
-    public static string Describe(ReadOnlySpan<byte> payload) =>
-        KindOf(payload) switch
+    public static string Describe(CommandKind of) =>
+        of switch
         {
             CommandKind.Put => "a put",
             CommandKind.Delete => "a delete",
@@ -117,7 +121,7 @@ internal static class CommandWriter
             CommandKind kind => $"a command of kind {kind}",
         };
 
-    private static CommandKind KindOf(Command command) =>
+    public static CommandKind KindOf(Command command) =>
         command switch
         {
             PutCommand => CommandKind.Put,

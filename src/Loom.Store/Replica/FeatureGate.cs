@@ -15,10 +15,10 @@ internal sealed class FeatureGate(IRaftNode node, Func<CancellationToken, ValueT
 
     /// <summary>Returns if the feature level of the cluster allows the command.</summary>
     /// <exception cref="LoomException">OlderMember: it does not. NoQuorum: it is not known.</exception>
-    public ValueTask RequireAsync(ReadOnlySpan<byte> payload, CancellationToken cancellationToken) =>
-        CommandLevel.Of(payload) is var level && level <= reached
+    public ValueTask RequireAsync(Command command, CancellationToken cancellationToken) =>
+        CommandLevel.Of(command) is var level && level <= reached
             ? ValueTask.CompletedTask
-            : LookUpAsync(level, CommandWriter.Describe(payload), cancellationToken);
+            : LookUpAsync(level, CommandWriter.Describe(CommandWriter.KindOf(command)), cancellationToken);
 
     private async ValueTask LookUpAsync(int level, string what, CancellationToken cancellationToken)
     {

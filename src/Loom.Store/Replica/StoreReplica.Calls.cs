@@ -295,32 +295,22 @@ internal sealed partial class StoreReplica
         CancellationToken cancellationToken
     )
     {
-        StoreHistory history = (command as TransactionCommand)?.Transaction.History ?? Machine.History;
-        ProposalBody body = CommandWriter.EncodeBody(command) with { History = history.Number };
-
-        // The limit is for callers. A small one must not keep leases from ending.
-        if (body.Payload.Length > Options.MaxRequestBytes && command is not LeaseExpireCommand)
-        {
-            throw NodeErrors.TooLarge(body.Payload.Length, Options.MaxRequestBytes);
-        }
-
-        await features.RequireAsync(body.Payload.Span, cancellationToken).ConfigureAwait(false);
+        int history = ((command as TransactionCommand)?.Transaction.History ?? Machine.History).Number;
+        await features.RequireAsync(command, cancellationToken).ConfigureAwait(false);
 
         using Activity? activity = StoreTelemetry.Activities.StartActivity("loom.write");
         _ = activity?.SetTag("loom.command", command.GetType().Name);
         long began = metrics is null ? 0 : time.GetTimestamp();
         ProposalResult response;
+        int bytes = 0;
         try
         {
-            bool isReserved = SpaceCost.Of(command) == 0;
-            response = write is null
-                ? await node.ProposeAsync(body, isReserved, cancellationToken).ConfigureAwait(false)
-                : await write.ProposeAsync(node, body, isReserved).ConfigureAwait(false);
+            response = await Send(command, write, history, out bytes, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftException exception)
         {
             metrics?.Failed(exception.Outcome);
-            Observer?.Failed(command, body.Payload.Length, exception, activity);
+            Observer?.Failed(command, bytes, exception, activity);
             _ = activity?.SetStatus(ActivityStatusCode.Error, exception.Message);
             throw Translate(exception, isWrite: true, cancellationToken);
         }
@@ -330,10 +320,37 @@ internal sealed partial class StoreReplica
             metrics!.Written(time.GetElapsedTime(began));
         }
 
-        Observer?.Written(command, body.Payload.Length, response, activity);
+        Observer?.Written(command, bytes, response, activity);
         return response.Outcome.Code != 0 ? throw Refusals.ToException((LoomErrorCode)response.Outcome.Code)
             : response.Result is LoomException damage ? throw NodeErrors.ResponseDamaged(damage)
             : response;
+    }
+
+    private ValueTask<ProposalResult> Send(
+        Command command,
+        ClientWrite? write,
+        int history,
+        out int bytes,
+        CancellationToken cancellationToken
+    )
+    {
+        bool isReserved = SpaceCost.Of(command) == 0;
+        ReadOnlySpan<byte> payload = CommandWriter.Write(command);
+        bytes = payload.Length;
+
+        // The limit is for callers. A small one must not keep leases from ending.
+        if (bytes > Options.MaxRequestBytes && command is not LeaseExpireCommand)
+        {
+            throw NodeErrors.TooLarge(bytes, Options.MaxRequestBytes);
+        }
+
+        if (write is null && CommandWriter.MayShare(payload))
+        {
+            return node.ShareAsync(payload, isReserved, history, cancellationToken);
+        }
+
+        ProposalBody body = new(payload) { History = history };
+        return write?.ProposeAsync(node, body, isReserved) ?? node.ProposeAsync(body, isReserved, cancellationToken);
     }
 
     private async ValueTask WaitForRevisionAsync(long revision, CancellationToken cancellationToken)

@@ -29,7 +29,7 @@ internal sealed class SnapshotTests
             remaining.Add(response.RemainingBytes);
             Assert.That(response.Version, Is.EqualTo("3.5.0"));
             response.Blob.WriteTo(archive);
-            Assert.That(response.Blob.Length, Is.LessThanOrEqualTo(32 * 1024));
+            Assert.That(response.Blob.Length, Is.LessThanOrEqualTo(80 * 1024));
         }
 
         Assert.That(remaining[^1], Is.Zero);

@@ -31,6 +31,43 @@ public sealed class EnvelopeTests
     }
 
     [Test]
+    public void A_shared_entry_gives_its_writes_in_order_and_a_withdrawn_one_as_empty()
+    {
+        ProposalRequest request = new("a"u8.ToArray(), 0) { MayShare = true };
+        Assert.That(request.Join("bc"u8, false, null, null, 0), Is.EqualTo(1));
+        Assert.That(request.Join("x"u8, reserved: true, null, null, 0), Is.Zero, "it would lose its reserve");
+        Assert.That(request.Join("x"u8, false, history: 2, null, 0), Is.Zero, "it belongs to another history");
+        Assert.That(request.Join("d"u8, false, null, null, 0), Is.EqualTo(2));
+        request.Close();
+        byte[] first = request.Seal(EntryKind.Command, new ProposalId(1, 2), 2);
+        request.Withdraw(1);
+        byte[] second = request.Seal(EntryKind.Command, new ProposalId(1, 2), 2);
+
+        Assert.That(
+            Convert.ToHexStringLower(Envelope.Payload(second).Span),
+            Is.EqualTo("010061" + "02806263" + "010064")
+        );
+        Assert.That((Writes(first), Writes(second)), Is.EqualTo(("a,bc,d", "a,,d")));
+        foreach (int wrong in (int[])[2, 4])
+        {
+            byte[] body = Envelope.Seal(EntryKind.Command, new(1, 2), 2, new(Envelope.Payload(first).Span), wrong);
+            Assert.That(Envelope.Verify(EntryKind.Command, body, out _), Is.False);
+        }
+
+        static string Writes(byte[] body)
+        {
+            Assert.That(Envelope.Verify(EntryKind.Command, body, out _));
+            List<string> writes = [];
+            foreach (ReadOnlyMemory<byte> write in new EntryParts(body))
+            {
+                writes.Add(System.Text.Encoding.ASCII.GetString(write.Span));
+            }
+
+            return string.Join(',', writes);
+        }
+    }
+
+    [Test]
     public void Its_bytes_do_not_change_between_versions()
     {
         byte[] body = Envelope.Encode(EntryKind.Command, new ProposalId(1, 2), 3, "abc"u8);

@@ -16,11 +16,11 @@ public sealed class PendingProposalsTests
             one.Id = new ProposalId(9, window.Add(one));
         }
 
-        Assert.That(window.IsFull);
+        Assert.That(window.Fits(1), Is.False);
         window.Settle(all[1], 2);
         Assert.That(window.Floor, Is.EqualTo(1));
         Assert.That(
-            window.IsFull,
+            !window.Fits(1),
             "a hole above the floor is no place: the session would meet a sequence beyond its window"
         );
         window.Settle(all[0], 1);

@@ -1,12 +1,14 @@
 using System.Globalization;
 using Loom.Raft.Consensus;
+using Loom.Raft.Proposals;
+using Loom.Raft.Replica;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Replica;
 
 /// <summary>
-/// Random faults on the whole path: isolation, lost messages, kills with power loss, short deadlines; on request logs
+/// Random faults on the whole path: isolation, lost messages, kills with power loss, short deadlines, shared entries; on request logs
 /// that keep little, so that who was away for a moment needs a snapshot, and checkpoints that turn out to be damaged.
 /// What each caller was told must be true (P3), every write applies at most once (P1), every barrier sees what was
 /// acknowledged before it (R1), all replicas agree at every index (S5), and the order of indexes holds after every step
@@ -56,7 +58,7 @@ public sealed class RandomReplicaTests
     {
         private readonly SeededRandom random;
         private readonly ReplicaCluster cluster;
-        private readonly List<(ReplicaNode Node, Loom.Raft.Proposals.ProposalRequest Request)> writes = [];
+        private readonly List<(ReplicaNode Node, ProposalRequest Request, int Part)> writes = [];
         private readonly List<ReplicaNode> lives = [];
         private readonly List<long> acknowledged = [];
         private readonly bool snapshots;
@@ -135,10 +137,23 @@ public sealed class RandomReplicaTests
                 default:
                     if (node.Alive)
                     {
-                        writes.Add((node, node.Propose(writes.Count, 20 + random.Below(4000))));
+                        Write(node, count: 1 + (int)(random.Below(2) * random.Below(5)));
                     }
 
                     break;
+            }
+        }
+
+        private void Write(ReplicaNode node, int count)
+        {
+            ProposalRequest request = node.Share(writes.Count, count, 20 + random.Below(4000));
+            writes.AddRange(Enumerable.Range(0, count).Select(part => (node, request, part)));
+
+            // One of the recent callers stops waiting.
+            (ReplicaNode at, request, int left) = writes[^(1 + (int)random.Below(Math.Min(12, writes.Count)))];
+            if (at.Alive && random.Below(3) == 0)
+            {
+                at.Handle(new ProposalAbandoned(request, left));
             }
         }
 
@@ -177,7 +192,7 @@ public sealed class RandomReplicaTests
             cluster.Heal();
             cluster.Until(() =>
                 cluster.Nodes.All(n => n.Replica.UnsettledProposals == 0)
-                && writes.All(w => !w.Node.Alive || w.Node.CompletionOf(w.Request) is not null)
+                && writes.All(w => !w.Node.Alive || w.Node.CompletionOf(w.Request, w.Part) is not null)
                 && cluster.Nodes.All(n => n.Replica.Applied == cluster.Nodes.Max(m => m.Log.LastIndex))
             );
         }
@@ -192,16 +207,24 @@ public sealed class RandomReplicaTests
                 Assert.That(node.Replica.Failure, Is.Null);
             }
 
-            foreach ((ReplicaNode node, Raft.Proposals.ProposalRequest request) in writes)
+            foreach ((ReplicaNode node, ProposalRequest request, int part) in writes)
             {
-                if (node.CompletionOf(request) is { } told)
+                if (node.CompletionOf(request, part) is not { } told)
                 {
-                    bool applied = seen.Contains((long)request.Caller!);
-                    Assert.That(!told.Succeeded || applied, $"acknowledged and lost: {request.Caller}");
-                    Assert.That(
-                        told.Succeeded || told.Known != WriteOutcome.NotApplied || !applied,
-                        $"NotApplied and applied: {request.Caller}"
-                    );
+                    continue;
+                }
+
+                long number = (long)told.Caller!;
+                int place = seen.IndexOf(number) + 1;
+                if (told.Succeeded)
+                {
+                    Assert.That(place, Is.Positive, $"acknowledged and lost: {number}");
+                    Assert.That(told.Result.Outcome, Is.EqualTo(new Outcome(0, 0, place, number)), "its own (P7)");
+                    Assert.That(told.Result.Result, Is.Null.Or.EqualTo($"answer {number}"));
+                }
+                else if (told.Known == WriteOutcome.NotApplied)
+                {
+                    Assert.That(place, Is.Zero, $"NotApplied and applied: {number}");
                 }
             }
 

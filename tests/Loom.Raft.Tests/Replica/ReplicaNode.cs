@@ -127,6 +127,20 @@ internal sealed class ReplicaNode
         return request;
     }
 
+    /// <summary>Proposes so many numbers in one entry, from <paramref name="first"/> on.</summary>
+    public ProposalRequest Share(long first, int count, long milliseconds = 30_000)
+    {
+        long deadline = cluster.Now + (milliseconds * ReplicaCluster.Millisecond);
+        ProposalRequest request = new(TallyMachine.Payload(first), deadline, caller: first) { MayShare = true };
+        for (long number = first + 1; number < first + count; number++)
+        {
+            Assert.That(request.Join(TallyMachine.Payload(number), false, null, number, 0), Is.EqualTo(number - first));
+        }
+
+        Handle(new ProposalRequested(request));
+        return request;
+    }
+
     public ReadRequest Read(long milliseconds = 30_000)
     {
         ReadRequest request = new(cluster.Now + (milliseconds * ReplicaCluster.Millisecond), AcknowledgedCount());
@@ -134,9 +148,9 @@ internal sealed class ReplicaNode
         return request;
     }
 
-    public ProposalCompletion? CompletionOf(ProposalRequest request)
+    public ProposalCompletion? CompletionOf(ProposalRequest request, int part = 0)
     {
-        List<ProposalCompletion> found = Proposals.Where(c => c.Request == request).ToList();
+        List<ProposalCompletion> found = Proposals.Where(c => c.Request == request && c.Part == part).ToList();
         Assert.That(found, Has.Count.LessThanOrEqualTo(1), "completed exactly once");
         return found.Count == 0 ? null : found[0];
     }
@@ -299,7 +313,7 @@ internal sealed class ReplicaNode
 
         foreach (ProposalCompletion completion in effects.Proposals)
         {
-            if (completion.Succeeded && completion.Request.Caller is long number)
+            if (completion.Succeeded && completion.Caller is long number)
             {
                 Acknowledged?.Invoke(number);
             }

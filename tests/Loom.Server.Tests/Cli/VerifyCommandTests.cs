@@ -53,7 +53,7 @@ internal sealed class VerifyCommandTests
         Assert.That(json.RootElement.GetProperty("would_start").GetBoolean(), Is.False);
         Assert.That(
             json.RootElement.GetProperty("damage")[0].GetString(),
-            Does.StartWith($"{identity} is damaged at offset 8")
+            Does.StartWith($"{identity} is damaged at offset 0: its checksum")
         );
         Assert.That(
             json.RootElement.GetProperty("log").GetProperty("last_index").GetInt64(),

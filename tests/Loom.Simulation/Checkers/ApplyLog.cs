@@ -12,7 +12,10 @@ namespace Loom.Simulation.Checkers;
 /// </summary>
 internal sealed class ApplyLog
 {
-    private readonly Dictionary<long, (UInt128 Payload, UInt128 Hash, Outcome Outcome, int Member)> byIndex = [];
+    private readonly Dictionary<
+        (long Index, int Part),
+        (UInt128 Payload, UInt128 Hash, Outcome Outcome, int Member)
+    > byIndex = [];
     private readonly Dictionary<UInt128, ClientOperation> byPayload = [];
     private readonly Dictionary<int, long> indexOf = [];
 
@@ -31,7 +34,12 @@ internal sealed class ApplyLog
     public void Applied(int member, CommittedEntry entry, in ApplyResult result)
     {
         UInt128 payload = XxHash128.HashToUInt128(entry.Payload.Span);
-        if (byIndex.TryGetValue(entry.Index, out (UInt128 Payload, UInt128 Hash, Outcome Outcome, int Member) first))
+        if (
+            byIndex.TryGetValue(
+                (entry.Index, entry.Part),
+                out (UInt128 Payload, UInt128 Hash, Outcome Outcome, int Member) first
+            )
+        )
         {
             if (first.Payload != payload || first.Hash != result.Hash || first.Outcome != result.Outcome)
             {
@@ -44,7 +52,7 @@ internal sealed class ApplyLog
             return;
         }
 
-        byIndex[entry.Index] = (payload, result.Hash, result.Outcome, member);
+        byIndex[(entry.Index, entry.Part)] = (payload, result.Hash, result.Outcome, member);
         Leases.Applied(entry, result.Outcome);
         if (byPayload.TryGetValue(payload, out ClientOperation? operation))
         {

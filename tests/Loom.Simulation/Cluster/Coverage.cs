@@ -85,6 +85,9 @@ internal sealed class Coverage
     /// <summary>Those of them that went on by a snapshot.</summary>
     public long DataPausesReplaced { get; set; }
 
+    /// <summary>Writes that joined the entry of another.</summary>
+    public long SharedWrites { get; set; }
+
     /// <summary>
     /// Leases that ended by time, and those that outlived a command to expire them.
     /// </summary>
@@ -156,6 +159,7 @@ internal sealed class Coverage
         EntriesPatched += other.EntriesPatched;
         Repaired += other.Repaired;
         Stubs += other.Stubs;
+        SharedWrites += other.SharedWrites;
         FalseSuspicions += other.FalseSuspicions;
         DataPauses += other.DataPauses;
         DataPausesReplaced += other.DataPausesReplaced;

@@ -51,6 +51,7 @@ internal sealed class MemberProcess
         cluster = member.Cluster;
         this.random = random;
         Clock = clock;
+        Writes = new(cluster, After, Post);
         Log = recovered.Log;
         SimRandom disk = random.Split("checkpoints");
         member.Records.Later = act => After(disk.Tail(cluster.Swarm.CheckpointLatency), act);
@@ -223,6 +224,8 @@ internal sealed class MemberProcess
 
         tickets.Add(ticket);
     }
+
+    public WaitingWrites Writes { get; }
 
     public void Post(ReplicaEvent happened)
     {
@@ -418,7 +421,7 @@ internal sealed class MemberProcess
     {
         foreach (ProposalCompletion completion in effects.Proposals)
         {
-            SimMember.Ticket ticket = (SimMember.Ticket)completion.Request.Caller!;
+            SimMember.Ticket ticket = (SimMember.Ticket)completion.Caller!;
             Done(ticket, atOnce, () => ticket.Proposed!(completion));
         }
 

@@ -597,11 +597,9 @@ internal sealed class SimMember : IMemberView, ISimReplica
 
     public Ticket Propose(byte[] payload, long timeout, Action<ProposalCompletion> completed)
     {
-        Ticket ticket = new() { Life = Life };
-        ProposalRequest request = new(payload, Process.Clock.Now + timeout, caller: ticket);
-        (ticket.Proposal, ticket.Proposed) = (request, completed);
+        Ticket ticket = new() { Life = Life, Proposed = completed };
         Process.AddTicket(ticket);
-        Process.Post(new ProposalRequested(request));
+        Process.Writes.Propose(ticket, payload, Process.Clock.Now + timeout);
         return ticket;
     }
 
@@ -647,9 +645,7 @@ internal sealed class SimMember : IMemberView, ISimReplica
     {
         if (process is not null && ticket.Life == Life && !ticket.IsDone)
         {
-            Process.Post(
-                ticket.Proposal is { } proposal ? new ProposalAbandoned(proposal) : new ReadAbandoned(ticket.Read!)
-            );
+            Process.Writes.Abandon(ticket);
         }
     }
 
@@ -670,6 +666,9 @@ internal sealed class SimMember : IMemberView, ISimReplica
         public required int Life { get; init; }
 
         public ProposalRequest? Proposal { get; set; }
+
+        /// <summary>Which write of <see cref="Proposal"/>.</summary>
+        public int Part { get; set; }
 
         public ReadRequest? Read { get; set; }
 

@@ -36,7 +36,13 @@ internal sealed record Swarm
     /// <summary>From this seed on, two thirds of the seeds have a wrong failure detector. All else is as in the seeds before.</summary>
     public const ulong FirstWithWrongDetectors = 5_000_000;
 
+    /// <summary>From this seed on, writes share entries (P7). Three seeds in ten have observers again.</summary>
+    public const ulong FirstWithSharedEntries = 6_000_000;
+
     public DetectorKind Detector { get; init; }
+
+    /// <summary>How long a write waits for others to join it, ns. 0: no write shares its entry.</summary>
+    public long WritesWait { get; init; }
 
     public required IReadOnlyList<Place> Places { get; init; }
 
@@ -220,7 +226,13 @@ internal sealed record Swarm
             swarm = swarm with { Detector = (DetectorKind)(seed % 3) };
         }
 
-        if (seed >= FirstWithDamagedRecords)
+        if (seed >= FirstWithSharedEntries)
+        {
+            long wait = random.Split("shared entries").Between(1, 4) * swarm.ThinkTime;
+            swarm = swarm with { WritesWait = Math.Min(wait, swarm.Heartbeat), Clients = swarm.Clients + 4 };
+        }
+
+        if (seed >= FirstWithDamagedRecords && (seed < FirstWithSharedEntries || seed % 10 is not (3 or 6 or 9)))
         {
             swarm = leases.Chance(0.25) ? swarm.WithReadLeases(leases) : swarm;
             return (seed % 10) switch

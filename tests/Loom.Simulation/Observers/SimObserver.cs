@@ -22,6 +22,7 @@ internal sealed class SimObserver : ISimReplica
     private readonly List<ReplicaEvent> inbox = [];
     private readonly List<Ticket> tickets = [];
     private readonly Queue<SimMember> toDial = [];
+    private readonly WaitingWrites writes;
     private SimMember? lostSource;
     private long wakeAt = long.MaxValue;
     private long cutUntil;
@@ -30,6 +31,7 @@ internal sealed class SimObserver : ISimReplica
     public SimObserver(SimCluster cluster, int number, SimRandom random)
     {
         (Cluster, Number, this.random) = (cluster, number, random);
+        writes = new(cluster, After, Post);
         Beside = random.Pick(cluster.Members);
 
         // An observer holds no lease, so its clock may be far worse than a member's.
@@ -114,22 +116,23 @@ internal sealed class SimObserver : ISimReplica
     public Ticket Propose(byte[] payload, long timeout, Action<ProposalCompletion> completed)
     {
         Ticket ticket = new() { Life = Life, Proposed = completed };
-        ticket.Proposal = new ProposalRequest(payload, clock.Now + timeout, caller: ticket);
-        return Call(ticket, new ProposalRequested(ticket.Proposal));
+        writes.Propose(ticket, payload, clock.Now + timeout);
+        return Keep(ticket);
     }
 
     public Ticket ReadBarrier(long timeout, Action<ReadCompletion> completed, (long Term, long Index) leased = default)
     {
         Ticket ticket = new() { Life = Life, ReadDone = completed };
         ticket.Read = new ReadRequest(clock.Now + timeout, ticket);
-        return Call(ticket, new ReadRequested(ticket.Read));
+        Post(new ReadRequested(ticket.Read));
+        return Keep(ticket);
     }
 
     public void Abandon(Ticket ticket)
     {
         if (!ticket.IsDone)
         {
-            Post(ticket.Proposal is { } proposal ? new ProposalAbandoned(proposal) : new ReadAbandoned(ticket.Read!));
+            writes.Abandon(ticket);
         }
     }
 
@@ -192,11 +195,10 @@ internal sealed class SimObserver : ISimReplica
         Connection = new SimConnection(this, toDial.Dequeue(), random);
     }
 
-    private Ticket Call(Ticket ticket, ReplicaEvent call)
+    private Ticket Keep(Ticket ticket)
     {
         _ = tickets.RemoveAll(one => one.IsDone);
         tickets.Add(ticket);
-        Post(call);
         return ticket;
     }
 
@@ -223,7 +225,7 @@ internal sealed class SimObserver : ISimReplica
         }
 
         effects.Discarded.ForEach(one => one.Installation.Dispose());
-        effects.Proposals.ForEach(done => Complete(done.Request.Caller, ticket => ticket.Proposed!(done)));
+        effects.Proposals.ForEach(done => Complete(done.Caller, ticket => ticket.Proposed!(done)));
         effects.Reads.ForEach(done => Complete(done.Request.Caller, ticket => ticket.ReadDone!(done)));
         if (effects.Failure is not null || events.Contains(Closing.Instance))
         {

@@ -4,7 +4,7 @@ using NUnit.Framework;
 
 namespace Loom.Simulation.Tests;
 
-/// <summary>Seeds with damaged records or logs, and with wrong failure detectors. The test also fails if too little has happened to them.</summary>
+/// <summary>Seeds with damaged records or logs, with wrong failure detectors, and with shared entries. The test also fails if too little has happened to them.</summary>
 internal sealed class DamageSeedTests
 {
     [Test]
@@ -16,7 +16,7 @@ internal sealed class DamageSeedTests
             0,
             reports.Length,
             new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount },
-            i => reports[i] = Simulation.Run(Swarm.FirstWithWrongDetectors + (ulong)i)
+            i => reports[i] = Simulation.Run(Swarm.FirstWithSharedEntries + (ulong)i)
         );
 
         Assert.That(reports.Where(report => report.Failure is not null).Select(Program.Describe), Is.Empty);
@@ -28,6 +28,7 @@ internal sealed class DamageSeedTests
             Assert.That(seen.EntriesCopied, Is.Positive, "entries that a start took from other logs");
             Assert.That(seen.EntriesPatched, Is.Positive, "entries that a running member took");
             Assert.That(seen.FalseSuspicions, Is.GreaterThan(100 * reports.Length), "false suspicions");
+            Assert.That(seen.SharedWrites, Is.GreaterThan(10 * reports.Length), "writes that joined another");
             Assert.That(seen.Stubs, Is.Positive, "values that a snapshot lacked");
             Assert.That(seen.DataPauses, Is.Positive, "entries that waited for a value");
         });

@@ -89,6 +89,24 @@ public sealed class ReadScopeTests
     }
 
     [Test]
+    public void A_read_waits_for_each_write_of_a_shared_entry([Range(0, 2)] int place)
+    {
+        PendingEntry? newest = null;
+        for (int part = 0; part < 3; part++)
+        {
+            newest = new PendingEntry(
+                11,
+                isCommand: true,
+                CommandWriter.Encode(Put(part == place ? "b" : "a")),
+                newest
+            );
+        }
+
+        ReadLease lease = new(1, long.MaxValue, 11, Applied, newest);
+        Assert.That((KeyB.IndexBy(lease), new ReadScope(KeyRange.Single("c")).IndexBy(lease)), Is.EqualTo((11L, 0L)));
+    }
+
+    [Test]
     public void A_read_of_a_revision_that_is_not_applied_waits_for_each_write()
     {
         ReadLease lease = LeaseWith(Put("a"));

@@ -25,6 +25,16 @@ public sealed class FasterRecordStoreTests
     public void TearDown() => Directory.Delete(directory, recursive: true);
 
     [Test]
+    [Platform("Linux")]
+    public void The_pages_that_FASTER_clears_at_its_start_go_back_to_the_system()
+    {
+        using FasterRecordStore store = FasterRecordStore.Open(directory, Small);
+        Assert.That(store.GivenBackBytes, Is.GreaterThan(1.9 * Small.PageBytes), "another FASTER may hide its pages");
+        store.Append(Key(1), Value(Key(1)));
+        Assert.That(store.TryRead(Key(1), out ReadOnlyMemory<byte> record) && record.Span.SequenceEqual(Value(Key(1))));
+    }
+
+    [Test]
     [Category(Tier.Slow)]
     public void What_was_appended_is_read_back_hot_and_cold_by_one_and_by_many()
     {

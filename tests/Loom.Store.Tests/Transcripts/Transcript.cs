@@ -137,7 +137,7 @@ internal sealed class Transcript : IDisposable
         return results[0];
     }
 
-    private static readonly OperationLimits Limits = OperationLimits.Of(CommandLimits.DefaultOperations);
+    private static readonly OperationLimits Limits = OperationLimits.Of(128);
 
     /// <summary>
     /// Checked as the facade checks it, and applied all the same when its bytes can be read: both must say alike.
