@@ -122,7 +122,7 @@ internal static class Program
         Option<string> operations = new("--operations")
         {
             Description =
-                "put, get (linearizable), sget (serializable), range, page, cas, renew, stock-put and stock-get (with a gRPC library), backup; with clients of its own: cas:32/256",
+                "put, get (linearizable), sget (serializable), range, page, cas, renew, stock-put and stock-get (with a gRPC library); with clients of its own: cas:32/256",
             DefaultValueFactory = _ => "put,get,sget,page:32,cas:32/256,renew:32/1024,stock-put,stock-get",
         };
         Option<string> clients = new("--clients") { DefaultValueFactory = _ => "1,32,256" };

@@ -55,8 +55,7 @@ internal abstract class EtcdApiPeer(string root) : IPeer
                 or "cas"
                 or "renew"
                 or StockLoad.Put
-                or StockLoad.Get
-                or StockLoad.Backup;
+                or StockLoad.Get;
 
     protected abstract string[] Command(int index, int[] clientPorts, int[] peerPorts, string directory);
 
@@ -193,7 +192,7 @@ internal abstract class EtcdApiPeer(string root) : IPeer
 
     public async Task<LoadResult> RunAsync(LoadSpec spec, CancellationToken cancellationToken)
     {
-        if (spec.Operation is StockLoad.Put or StockLoad.Get or StockLoad.Backup)
+        if (spec.Operation is StockLoad.Put or StockLoad.Get)
         {
             stock = stock.Length > 0 ? stock : [.. (Entrances ?? [0, 1, 2]).Select(i => Open(Endpoints[i]))];
             return (await StockLoad.RunAsync(stock, spec, cancellationToken)).ToResult(Name, spec);

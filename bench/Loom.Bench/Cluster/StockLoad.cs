@@ -14,11 +14,8 @@ internal static class StockLoad
     public const string Put = "stock-put";
     public const string Get = "stock-get";
 
-    /// <summary>One operation reads a whole backup from the first member.</summary>
-    public const string Backup = "backup";
-
     /// <param name="channels">The clients take them in turn. A lone client takes another one for each call.</param>
-    /// <param name="spec">Its operation is one of those above.</param>
+    /// <param name="spec">Its operation is one of the two above.</param>
     /// <param name="cancellationToken">Ends the load.</param>
     public static Task<LoadTotals> RunAsync(GrpcChannel[] channels, LoadSpec spec, CancellationToken cancellationToken)
     {
@@ -32,17 +29,6 @@ internal static class StockLoad
             ByteString key = EtcdApiPeer.Key(Random.Shared.Next(spec.Keys));
             try
             {
-                if (spec.Operation == Backup)
-                {
-                    using AsyncServerStreamingCall<SnapshotResponse> call = new Maintenance.MaintenanceClient(channels[0]).Snapshot(
-                        new(),
-                        default(CallOptions)
-                    );
-                    while (await call.ResponseStream.MoveNext(cancellationToken)) { }
-
-                    return true;
-                }
-
                 if (spec.Operation == Get)
                 {
                     return (await member.RangeAsync(new RangeRequest { Key = key }, default(CallOptions))).Count == 1;
