@@ -288,7 +288,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.Overflow,
             "overflow",
-            "The sum of a counter and the amount does not fit into 64 bits.",
+            "The sum of a counter and the amount does not fit into 64 bits. `AddAsync` throws it as an `OverflowException`.",
             "Add less, or put a smaller number first."
         ),
         new(

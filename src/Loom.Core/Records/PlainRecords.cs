@@ -151,7 +151,7 @@ internal static class PlainRecords
         try
         {
             return (
-                await writer.Order.SendAsync(key, () => writer.TransactAsync(add, ct), ct).ConfigureAwait(false)
+                await writer.Order.AddAsync(key, () => writer.TransactAsync(add, ct), ct).ConfigureAwait(false)
             ).Sum;
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.UnreadableRecord)

@@ -1,4 +1,3 @@
-using System.Runtime.ExceptionServices;
 using Loom.Store.Model;
 
 namespace Loom.Store.Records;
@@ -26,6 +25,10 @@ internal sealed class UpdateQueue
 
     // Guarded by the gate of the open queues.
     private readonly List<WaitingUpdate> waiting = [];
+
+    // Guarded by that gate too: the callers of the present run, and what stops its commit once its only caller has left.
+    private WaitingUpdate[] taken = [];
+    private CancellationTokenSource? stop;
 
     // So many of the next updates each get a transaction of their own.
     private int alone;
@@ -84,55 +87,81 @@ internal sealed class UpdateQueue
 
     private void Leave(WaitingUpdate own, CancellationToken ct)
     {
+        // A commit of several goes on. To stop it would leave the others in doubt.
+        CancellationTokenSource? stopped = null;
         lock (open.Gate)
         {
             waiting.Remove(own);
+            if (taken is [{ } only] && only == own)
+            {
+                (stopped, stop) = (stop, null);
+            }
         }
 
         own.End(TypedErrors.Cancelled(name.Key, ct));
+        stopped?.Cancel();
     }
 
     /// <summary>It throws nothing: each error goes to a caller.</summary>
     private async Task DrainAsync()
     {
-        while (Take() is [{ } first, ..] some)
+        while (TakeOrClose(out CancellationToken stopped) is [{ } first, ..] some)
         {
-            await first.InContextAsync(() => CommitAsync(some)).ConfigureAwait(false);
+            await first.InContextAsync(() => CommitAsync(some, stopped)).ConfigureAwait(false);
         }
     }
 
-    /// <summary>The updates that wait now. If there is none, the queue is closed.</summary>
-    private WaitingUpdate[] Take(bool mayClose = true)
+    /// <summary>The callers of the next commit. If there is none, the queue is closed.</summary>
+    private WaitingUpdate[] TakeOrClose(out CancellationToken stopped)
     {
         lock (open.Gate)
         {
-            waiting.RemoveAll(static one => one.HasEnded);
-            if (waiting.Count == 0 && mayClose)
+            stop = new();
+            stopped = stop.Token;
+            if (Take().Length == 0)
             {
                 _ = open.Queues.GetValueOrDefault(name) == this && open.Queues.Remove(name);
                 turn.Dispose();
             }
 
-            return [.. waiting.Take(alone > 0 ? 1 : MaxUpdates)];
+            return taken;
         }
     }
 
-    private async ValueTask CommitAsync(WaitingUpdate[] some)
+    /// <summary>The updates that wait now. A commit that was stopped gets none.</summary>
+    private WaitingUpdate[] Take()
+    {
+        lock (open.Gate)
+        {
+            waiting.RemoveAll(static one => one.HasEnded);
+            return taken = stop is null ? [] : [.. waiting.Take(alone > 0 ? 1 : MaxUpdates)];
+        }
+    }
+
+    private async ValueTask CommitAsync(WaitingUpdate[] some, CancellationToken stopped)
     {
         WaitingUpdate first = some[0];
         List<WaitingUpdate> run = [];
         try
         {
             await (first.Loop with { Turn = turn, Timeout = first.Left })
-                .RunAsync((TransactionBuilder t) => BuildAsync(t, run), CancellationToken.None)
+                .RunAsync((TransactionBuilder t) => BuildAsync(t, run), stopped)
                 .ConfigureAwait(false);
 
             // The conditions have held. So each error rests on a value that the key really had.
             run.ForEach(static one => one.End(one.Error));
         }
+        catch (NothingToSendException)
+        {
+            // The loop has made sure that the value was new enough, but only for callers that came before it began (X3).
+            if (run.TrueForAll(static one => one.Error is not null))
+            {
+                run.Intersect(some).ToList().ForEach(static one => one.End(one.Error));
+            }
+        }
         catch (Exception error)
         {
-            Fail(run.Count > 0 ? run : [first], error);
+            Fail(run.Count > 0 ? run : [first], first, error);
         }
 
         alone = Math.Max(0, alone - 1);
@@ -142,7 +171,7 @@ internal sealed class UpdateQueue
     private async ValueTask BuildAsync(TransactionBuilder t, List<WaitingUpdate> run)
     {
         run.Clear();
-        foreach (WaitingUpdate one in Take(mayClose: false))
+        foreach (WaitingUpdate one in Take())
         {
             run.Add(one);
             await one.InContextAsync(() => one.AddToAsync(t)).ConfigureAwait(false);
@@ -152,22 +181,21 @@ internal sealed class UpdateQueue
             }
         }
 
-        // No write has a condition then, so the loop decides whether the reads were new enough.
-        if (run.TrueForAll(static one => one.Error is not null))
+        if (run.TrueForAll(static one => one.Error is not null) || run.Exists(static one => one.HasEnded))
         {
-            ExceptionDispatchInfo.Throw(run.Count > 0 ? run[0].Error! : new OperationCanceledException());
+            throw new NothingToSendException();
         }
     }
 
-    private void Fail(List<WaitingUpdate> run, Exception error)
+    private void Fail(List<WaitingUpdate> run, WaitingUpdate first, Exception error)
     {
         LoomErrorCode refusal = error is LoomException { Outcome: WriteOutcome.NotApplied } loom ? loom.Code : 0;
         List<WaitingUpdate> writers = run.FindAll(static one => one.Error is null);
         if (writers.Count == 0)
         {
-            run.ForEach(one => one.End(error == run[0].Error ? one.Error : error));
+            run.ForEach(one => one.End(error));
         }
-        else if (refusal is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations && writers.Count > 1)
+        else if (refusal is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations && run.Count > 1)
         {
             // It may be the fault of one of them, or of their number.
             alone = run.Count + 1;
@@ -176,10 +204,14 @@ internal sealed class UpdateQueue
         {
             // After a timeout, the later callers still have time. A function that has thrown runs again in any case: its
             // value may never have been written.
-            bool isTimeout = refusal == LoomErrorCode.Conflict && writers.Exists(static one => one.IsSpent);
+            bool isTimeout =
+                refusal == LoomErrorCode.Conflict && (first.IsSpent || writers.Exists(static one => one.IsSpent));
             writers.FindAll(one => !isTimeout || one.IsSpent).ForEach(one => one.End(error));
         }
     }
+
+    /// <summary>All functions of a run have thrown, or one of its callers has left.</summary>
+    private sealed class NothingToSendException : Exception;
 
     private sealed class OpenQueues
     {

@@ -40,6 +40,17 @@ internal sealed class WriteOrder
     public ValueTask<T> SendAsync<T>(string key, Func<ValueTask<T>> write, CancellationToken ct) =>
         order.HasKeys && order.CountOf(KeyRange.Single(key)) > 0 ? SendOnceAsync(key, write, ct) : write();
 
+    /// <summary>
+    /// Later writes of the key wait for its end, because the store may read the key before it sends it. Other additions
+    /// do not wait.
+    /// </summary>
+    public async ValueTask<T> AddAsync<T>(string key, Func<ValueTask<T>> add, CancellationToken ct)
+    {
+        using KeyOrder.Turn turn = Join(key, adds: true);
+        await turn.Earlier.WaitAsync(ct).ConfigureAwait(false);
+        return await add().ConfigureAwait(false);
+    }
+
     /// <summary>Waits until the earlier writes of these keys are sent.</summary>
     public async ValueTask WaitAsync(List<KeyRange> written, CancellationToken ct)
     {
@@ -53,11 +64,11 @@ internal sealed class WriteOrder
 
     /// <summary>A turn behind the earlier writes of the key. The caller disposes of it when its write has ended.</summary>
     /// <exception cref="LoomException">Overloaded: the key has too many turns.</exception>
-    public KeyOrder.Turn Join(string key)
+    public KeyOrder.Turn Join(string key, bool adds = false)
     {
         KeyRange own = KeyRange.Single(key);
         return order.CountOf(own) < KeyedLock.MaxCallers
-            ? order.Join([own])
+            ? order.Join([own], adds)
             : throw TypedErrors.QueueFull(key, KeyedLock.MaxCallers);
     }
 

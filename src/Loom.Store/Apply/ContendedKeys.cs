@@ -61,7 +61,7 @@ internal sealed class ContendedKeys
     }
 
     /// <summary>
-    /// Any thread, before a proposal. Null: it may go at once. Else it has read a key of a caller with more losses, and
+    /// Any thread, before a proposal. Null: it may go at once. Else it reads a key of a caller with more losses, and
     /// waits for this task, which takes a second at most. It then goes on, however the task has ended.
     /// </summary>
     public Task? Yield(Transaction transaction, CancellationToken cancellationToken)
@@ -75,7 +75,9 @@ internal sealed class ContendedKeys
     private Reservation? Find(Transaction transaction, int losses, long now) =>
         transaction
             .Compares.Where(compare => compare is { Target: CompareTarget.Mod, Result: CompareResult.Equal })
-            .Select(compare => keys.GetValueOrDefault(compare.Range.Start))
+            .Select(compare => compare.Range.Start)
+            .Concat(transaction.Success.OfType<PutOperation>().Where(put => put.Adds).Select(put => put.Key))
+            .Select(keys.GetValueOrDefault)
             .Concat(
                 transaction.Success.OfType<NestedOperation>().Select(nested => Find(nested.Transaction, losses, now))
             )

@@ -54,30 +54,11 @@ internal sealed partial class KeyIndex
         /// <summary>The state of an entry. Until the key is added, it is the caller's.</summary>
         public ref KeyState Draft(int entry) => ref index.entries[entry];
 
-        /// <summary>
-        /// All entries, by their keys. It sorts by the eight bytes after what all keys have in common, then what those
-        /// leave equal by the keys themselves.
-        /// </summary>
+        /// <summary>All entries, by their keys.</summary>
         public ReadOnlySpan<int> InKeyOrder()
         {
             Span<int> order = CollectionsMarshal.AsSpan(found);
-            int common = int.MaxValue;
-            foreach (int entry in order)
-            {
-                common = Math.Min(common, KeyOf(order[0]).CommonPrefixLength(KeyOf(entry)));
-            }
-
-            ulong[] words = [.. found.Select(entry => KeyBranch.Discriminator(KeyOf(entry), common))];
-            words.AsSpan().Sort(order);
-            for (int from = 0, count; from < order.Length; from += count)
-            {
-                count = words.AsSpan(from).IndexOfAnyExcept(words[from]) is > 0 and int run ? run : order.Length - from;
-                if (count > 1)
-                {
-                    order.Slice(from, count).Sort((a, b) => KeyOf(a).SequenceCompareTo(KeyOf(b)));
-                }
-            }
-
+            Sort(order, new ulong[order.Length], rounds: 4);
             return order;
         }
 
@@ -175,6 +156,40 @@ internal sealed partial class KeyIndex
             index.changed = true;
             index.Publish();
             return index;
+        }
+
+        /// <summary>
+        /// Sorts by the eight bytes after what all keys have in common, and then each run that those leave equal. To
+        /// compare two keys costs two cache misses, so that is left for the end.
+        /// </summary>
+        private void Sort(Span<int> order, Span<ulong> words, int rounds)
+        {
+            if (rounds == 0 || order.Length < 8)
+            {
+                order.Sort((a, b) => KeyOf(a).SequenceCompareTo(KeyOf(b)));
+                return;
+            }
+
+            int common = int.MaxValue;
+            foreach (int entry in order)
+            {
+                common = Math.Min(common, KeyOf(order[0]).CommonPrefixLength(KeyOf(entry)));
+            }
+
+            for (int i = 0; i < order.Length; i++)
+            {
+                words[i] = KeyBranch.Discriminator(KeyOf(order[i]), common);
+            }
+
+            words.Sort(order);
+            for (int from = 0, count; from < order.Length; from += count)
+            {
+                count = words[from..].IndexOfAnyExcept(words[from]) is > 0 and int run ? run : order.Length - from;
+                if (count > 1)
+                {
+                    Sort(order.Slice(from, count), words.Slice(from, count), rounds - 1);
+                }
+            }
         }
 
         /// <summary>Hangs a finished node into the open branch above it.</summary>

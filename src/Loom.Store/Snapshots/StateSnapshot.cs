@@ -16,9 +16,9 @@ internal sealed class StateSnapshot(
     Action<StateSnapshot> close
 ) : IStateSnapshot
 {
-    private readonly ReadPlan plan = new(generation, header.State);
     private readonly RecordWindow window = new();
     private readonly StateChunkCodec chunk = new();
+    private volatile ReadPlan? openPlan = new(generation, header.State);
     private string? ended;
     private byte[]? encoded;
 
@@ -32,8 +32,10 @@ internal sealed class StateSnapshot(
 
     public StateChunk? Read(ReadOnlyMemory<byte> after, int maxBytes)
     {
+        // It goes only after the capture has ended.
+        ReadPlan plan = openPlan!;
         ThrowIfEnded();
-        if (StateCursor.Decode(after.Span) is not { } cursor || !WasReached(cursor))
+        if (StateCursor.Decode(after.Span) is not { } cursor || !WasReached(plan, cursor))
         {
             throw RaftException.Corruption(
                 "The place after which a state is to be read is not one that it gave. Begin it again."
@@ -44,7 +46,7 @@ internal sealed class StateSnapshot(
         StateCursor? end;
         try
         {
-            end = cursor.Block == StateCursor.Planning ? Plan(cursor, maxBytes) : Take(cursor, maxBytes);
+            end = cursor.Block == StateCursor.Planning ? Plan(plan, cursor, maxBytes) : Take(plan, cursor, maxBytes);
         }
         catch (LoomException exception)
         {
@@ -63,14 +65,17 @@ internal sealed class StateSnapshot(
     public void Dispose()
     {
         End("it was closed");
+
+        // The plan is large, and a scheduled backup holds this object during its test restore.
+        openPlan = null;
         close(this);
     }
 
-    private bool WasReached(StateCursor cursor) =>
+    private static bool WasReached(ReadPlan plan, StateCursor cursor) =>
         cursor.Block == StateCursor.Planning ? cursor.Next <= plan.Steps : plan.IsComplete;
 
     /// <summary>Each step but the last one gives a chunk without records. So the receiver hears of this member meanwhile.</summary>
-    private StateCursor? Plan(StateCursor cursor, int maxBytes)
+    private StateCursor? Plan(ReadPlan plan, StateCursor cursor, int maxBytes)
     {
         if (cursor.Next == plan.Steps && !plan.IsComplete)
         {
@@ -78,7 +83,7 @@ internal sealed class StateSnapshot(
         }
 
         return plan.IsComplete && cursor.Next + 1 >= plan.Steps
-            ? Take(new(0, 0), maxBytes)
+            ? Take(plan, new(0, 0), maxBytes)
             : cursor with
             {
                 Next = cursor.Next + 1,
@@ -86,7 +91,7 @@ internal sealed class StateSnapshot(
     }
 
     /// <summary>Takes records until they fill the chunk, but at least one. Returns where it ends; null: none is left.</summary>
-    private StateCursor? Take(StateCursor cursor, int maxBytes)
+    private StateCursor? Take(ReadPlan plan, StateCursor cursor, int maxBytes)
     {
         int empty = chunk.Bytes;
         for ((int block, int next) = cursor; block < plan.Blocks; block++, next = 0)

@@ -26,7 +26,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     private readonly ContentSums named;
     private readonly AllLeases leases;
     private readonly Dictionary<int, long> leaseOfKey = [];
-    private readonly List<LoadedChange> older = [];
+    private readonly List<LoadedChange> older;
     private readonly List<LoadedChange> gathered = [];
     private readonly KeyIndex.Loader loader;
     private readonly List<(ReadOnlyMemory<byte> Key, long Lease)> attached = [];
@@ -43,6 +43,9 @@ internal sealed class IndexRebuild : IRecordRebuild
         (revision, compactRevision) = (header.State.Revision, header.State.CompactRevision);
         (named, leases) = (header.Content, header.State.Leases);
         loader = new(header.LiveKeys);
+
+        // A list that doubles would take up to three times as much.
+        older = new((int)Math.Clamp(named.Records - header.LiveKeys, 0, 1 << 24));
     }
 
     /// <summary>Large records come whole, as in a snapshot, and not in pieces.</summary>

@@ -119,6 +119,74 @@ internal sealed class HotKeyTests
     }
 
     [Test]
+    public async Task A_caller_that_cancels_after_its_function_but_before_the_commit_is_left_out()
+    {
+        using CancellationTokenSource leaving = new();
+        Hold();
+        Task first = Increment(),
+            left = store.UpdateAsync<int>("n", n => n + 1000, leaving.Token).AsTask();
+        Task<int> last = store
+            .UpdateAsync<int>("n", n =>
+            {
+                leaving.Cancel();
+                return n + 1;
+            })
+            .AsTask();
+        held.SetResult();
+
+        await first;
+        Assert.That(async () => await left, Throws.InstanceOf<OperationCanceledException>());
+        Assert.That((await last, store.Get<int>("n")), Is.EqualTo((2, 2)));
+    }
+
+    [Test]
+    public async Task An_exception_counts_only_after_a_barrier_that_began_after_its_call()
+    {
+        (int barriers, int seenByLate) = (0, 0);
+        Task? late = null;
+        int Late(int n)
+        {
+            seenByLate = barriers;
+            throw new FormatException();
+        }
+
+        // The late caller comes while the first one's barrier is under way.
+        node.Fault = isWrite =>
+        {
+            if (!isWrite && ++barriers == 1)
+            {
+                using (ExecutionContext.SuppressFlow())
+                {
+                    late = store.UpdateAsync<int>("n", Late).AsTask();
+                }
+            }
+
+            return null;
+        };
+
+        Assert.That(
+            async () => await store.UpdateAsync<int>("n", _ => throw new TimeoutException()),
+            Throws.TypeOf<TimeoutException>()
+        );
+        await Assert.ThatAsync(() => late!, Throws.TypeOf<FormatException>());
+        Assert.That(seenByLate, Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_put_waits_for_the_end_of_an_earlier_addition()
+    {
+        int sent = 0;
+        Hold(() => sent++);
+        Task add = store.AddAsync("n", 1).AsTask(),
+            put = store.PutAsync("n", 100).AsTask();
+        Assert.That(sent, Is.EqualTo(1), "the addition may still have to read its key from the disk");
+        held.SetResult();
+
+        await Task.WhenAll(add, put);
+        Assert.That(store.Get<int>("n"), Is.EqualTo(100));
+    }
+
+    [Test]
     public async Task A_put_between_two_updates_lands_between_them()
     {
         Hold();
@@ -258,6 +326,8 @@ internal sealed class HotKeyTests
         Assert.That(keys.Yield(Change("n", 4), default), Is.Null);
         Assert.That(keys.Yield(Change("other", 0), default), Is.Null);
         Assert.That(keys.Yield(new([], Change("n", 0).Success, []), default), Is.Null, "a blind put");
+        PutOperation add = new("n"u8.ToArray(), "1"u8.ToArray()) { Adds = true };
+        Assert.That(keys.Yield(new([], [add], []), default), Is.Not.Null, "additions would starve the loser");
 
         keys.Note(Change("n", 4), new Outcome(0, 1, 0, 0));
         await near;

@@ -39,7 +39,7 @@ internal sealed class PastAndDoctorTests : BrowserTest
 
         await fleet.StopAsync("west2");
         await Link("1 hour").ClickAsync();
-        await Expect(View).ToContainTextAsync("The past lacks the writes of west2.");
+        await Expect(View).ToContainTextAsync("The charts lack earlier data from west2.");
     }
 
     [Test]

@@ -27,7 +27,7 @@ export function charts(asked) {
       h(
         "div.spans",
         h("div.choices", { role: "group", "aria-label": "Span of the charts" }, [...SPANS].map(link)),
-        kept.missing.length > 0 && h("span.muted", `The past lacks the writes of ${kept.missing.join(", ")}.`),
+        kept.missing.length > 0 && h("span.muted", `The charts lack earlier data from ${kept.missing.join(", ")}.`),
       ),
     draw: (...what) => {
       const { now } = cluster;
