@@ -37,7 +37,7 @@ internal sealed class LoomDirectoryTests
         Assert.That(report.Damage, Is.Empty);
         Assert.That(report.WouldStart, Is.True, report.Start);
         Assert.That(report.Raft.Name, Is.EqualTo("default"));
-        Assert.That(report.Raft.Log!.LastIndex, Is.GreaterThan(300));
+        Assert.That(report.Raft.Log!.LastIndex, Is.GreaterThan(300 / 64), "64 writes share an entry at most");
         Assert.That(report.Checkpoints, Is.Not.Empty);
         Assert.That(
             report.Checkpoints[0],
@@ -256,7 +256,7 @@ internal sealed class LoomDirectoryTests
         LoomStore[] stores = await Task.WhenAll(members.Select((_, i) => OpenAsync(members, i).AsTask()));
         for (int round = 0; round < 9; round++)
         {
-            await Task.WhenAll(Enumerable.Range(0, 1_000).Select(i => stores[0].PutAsync(Key(i), Key(round)).AsTask()));
+            await Task.WhenAll(Enumerable.Range(0, 1_000).Select(i => stores[0].PutAloneAsync(Key(i), Key(round))));
         }
 
         foreach (LoomStore store in stores)

@@ -102,21 +102,23 @@ internal sealed class RestartTests
     {
         LoomOptions options = new() { DataDirectory = Path.Combine(root, "live"), SnapshotCount = 400 };
         await using LoomStore live = await LoomStore.OpenAsync(options);
+        long fourRounds = 0;
         for (int round = 0; round < 5; round++)
         {
+            fourRounds = live.Status.Raft.AppliedIndex;
             await Task.WhenAll(
                 Enumerable.Range(0, Keys / 3).Select(i => live.PutAsync(Key(i), Key(i + round)).AsTask())
             );
         }
 
         long deadline = Environment.TickCount64 + 60_000;
-        while (live.Status.Raft.CheckpointIndex < 4_000 && Environment.TickCount64 < deadline)
+        while (live.Status.Raft.CheckpointIndex < fourRounds && Environment.TickCount64 < deadline)
         {
             await Task.Delay(20);
         }
 
         long before = live.Status.Raft.CheckpointIndex;
-        Assert.That(before, Is.GreaterThanOrEqualTo(4_000));
+        Assert.That(before, Is.GreaterThanOrEqualTo(fourRounds));
         Storage.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
         await using LoomStore again = await LoomStore.OpenAsync(
             new LoomOptions { DataDirectory = Path.Combine(root, "copy") }

@@ -218,7 +218,7 @@ internal sealed class ApplierThread
         {
             ReportLong(part, took);
         }
-        checkpoints.Applied(part.Entries.Count, bytes);
+        checkpoints.Applied(applier.LastWrites, bytes);
     }
 
     private void ReportLong(ApplyWork part, long took)

@@ -19,10 +19,10 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
     private RunningTime takes;
     private bool failed;
 
-    /// <summary>Applier thread: entries were applied, and the bytes of their bodies.</summary>
-    public void Applied(int entries, long bytes)
+    /// <summary>Applier thread: writes were applied, and the bytes of their entries.</summary>
+    public void Applied(int writes, long bytes)
     {
-        pace.Applied(entries, bytes);
+        pace.Applied(writes, bytes);
         appliedAt = context.Now();
     }
 

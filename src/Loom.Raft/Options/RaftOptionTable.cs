@@ -130,7 +130,7 @@ internal static class RaftOptionTable
             nameof(SnapshotCount),
             100_000,
             OptionText.Count,
-            "applied entries after which a member takes a checkpoint at the latest; a restart replays what came after it"
+            "applied writes after which a member takes a checkpoint at the latest; a restart replays what came after it"
         )
         {
             Least = 1,

@@ -111,6 +111,9 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     /// </summary>
     public HeaviestEntry Heaviest => heaviest;
 
+    /// <summary>The entries of the last batch. A shared one counts once for each of its writes (P7).</summary>
+    public int LastWrites => starts[^1];
+
     /// <summary>What an entry asked for, in words.</summary>
     public string Describe(in Entry entry) =>
         Envelope.CountOf(entry.Body.Span) is > 1 and int writes

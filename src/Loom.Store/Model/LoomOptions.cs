@@ -165,7 +165,7 @@ public sealed class LoomOptions
     public long RecordMemoryBytes { get; set; }
 
     /// <summary>
-    /// Applied entries after which a checkpoint of the state is taken at the latest; one is also taken after 32 MiB of
+    /// Applied writes after which a checkpoint of the state is taken at the latest; one is also taken after 32 MiB of
     /// writes, every 10 s in which something was written, and at a clean close.
     /// A restart replays what came after the last one. As etcd's <c>--snapshot-count</c>. Default 100000; at least 1.
     /// </summary>
