@@ -36,9 +36,8 @@ internal static class YieldingThread
 
                 result = work();
             }
-#pragma warning disable CA1031 // The caller's to check: it is thrown there.
+            // The caller's to check: it is thrown there.
             catch (Exception exception)
-#pragma warning restore CA1031
             {
                 error = ExceptionDispatchInfo.Capture(exception);
             }

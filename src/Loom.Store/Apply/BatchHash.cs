@@ -15,6 +15,7 @@ namespace Loom.Store.Apply;
 internal sealed class BatchHash
 {
     private readonly XxHash128 hash = new();
+    private readonly WireWriter rest = new();
 
     public void Begin() => hash.Reset();
 
@@ -30,48 +31,30 @@ internal sealed class BatchHash
     /// <param name="outcome">The outcome.</param>
     public UInt128 End(WriteBatch batch, in Outcome outcome)
     {
-        if (batch.Alarms is { } alarms)
-        {
-            Span<byte> table = stackalloc byte[alarms.EncodedBytes];
-            alarms.Encode(table);
-            hash.Append(table);
-        }
-
+        rest.Clear();
+        batch.Alarms?.Encode(rest);
         if (batch.Auth is { } auth)
         {
-            hash.Append(auth.Encode());
+            rest.Bytes(auth.Encode());
         }
 
-        if (batch.Import is { } import)
+        batch.Import?.Encode(rest);
+        foreach (ref readonly LeaseChange change in batch.Leases)
         {
-            Span<byte> place = stackalloc byte[ImportState.EncodedBytes];
-            import.Encode(place);
-            hash.Append(place);
-        }
-
-        if (batch.Leases.Length > 0)
-        {
-            Span<byte> place = stackalloc byte[25];
-            foreach (ref readonly LeaseChange change in batch.Leases)
+            AllLeases.Encode(change.Lease, rest);
+            rest.Bool(change.Ends);
+            if (change.Lease.Owner is { } owner)
             {
-                AllLeases.Encode(change.Lease, place);
-                place[24] = change.Ends ? (byte)1 : (byte)0;
-                hash.Append(place);
-                if (change.Lease.Owner is { } owner)
-                {
-                    hash.Append(Encoding.UTF8.GetBytes(owner));
-                }
+                rest.Bytes(Encoding.UTF8.GetBytes(owner));
             }
         }
 
-        long compactTo = batch.CompactTo ?? -1;
-        Span<byte> tail = stackalloc byte[32];
-        BinaryPrimitives.WriteInt64LittleEndian(tail, compactTo);
-        BinaryPrimitives.WriteInt32LittleEndian(tail[8..], outcome.Code);
-        BinaryPrimitives.WriteInt32LittleEndian(tail[12..], outcome.Branch);
-        BinaryPrimitives.WriteInt64LittleEndian(tail[16..], outcome.Revision);
-        BinaryPrimitives.WriteInt64LittleEndian(tail[24..], outcome.Extra);
-        hash.Append(tail);
+        rest.Int64(batch.CompactTo ?? -1);
+        rest.Int32(outcome.Code);
+        rest.Int32(outcome.Branch);
+        rest.Int64(outcome.Revision);
+        rest.Int64(outcome.Extra);
+        hash.Append(rest.Written);
         return hash.GetCurrentHashAsUInt128();
     }
 }

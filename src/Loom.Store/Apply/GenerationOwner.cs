@@ -6,6 +6,8 @@ namespace Loom.Store.Apply;
 /// <summary>What the record store may ask about one generation of the state.</summary>
 internal sealed class GenerationOwner(FairLock writer, StateGeneration generation, Compaction compaction) : IRecordOwner
 {
+    private const int PageVersions = 4096;
+
     public long NeededBytes => generation.Sizes.InUseBytes;
 
     public long TrimmedRevision => compaction.Done;
@@ -21,17 +23,21 @@ internal sealed class GenerationOwner(FairLock writer, StateGeneration generatio
     public SortedDictionary<RecordKey, byte[]> KeysOf(SortedSet<RecordKey> records)
     {
         (long trimmed, long revision) = (compaction.Done, generation.Revision);
-        KeySearch search = new(
-            records,
-            new(records.Where(at => at.Main > revision).ToDictionary(at => at, _ => (byte[])[]))
+        SortedDictionary<RecordKey, byte[]> found = new(
+            records.Where(at => at.Main > revision).ToDictionary(at => at, _ => (byte[])[])
         );
-        do
-        {
-            search.Left = KeySearch.PageVersions;
-            generation.Index.VisitVersions(search.LastKey, search.Last, trimmed, revision, ref search);
-        } while (search.Left == 0);
+        new VersionPages(generation.Index, trimmed, revision, PageVersions, Keep).WalkAll();
+        return found;
 
-        return search.Found;
+        bool Keep(ReadOnlySpan<byte> key, RecordKey at)
+        {
+            if (records.Contains(at))
+            {
+                found[at] = key.ToArray();
+            }
+
+            return true;
+        }
     }
 
     public void BetweenBatches(Action step)
@@ -39,35 +45,6 @@ internal sealed class GenerationOwner(FairLock writer, StateGeneration generatio
         using (writer.Enter())
         {
             step();
-        }
-    }
-
-    /// <summary>In pages: while a walk lasts, the index reuses no memory.</summary>
-    private struct KeySearch(SortedSet<RecordKey> wanted, SortedDictionary<RecordKey, byte[]> found) : IVersionVisitor
-    {
-        public const int PageVersions = 4096;
-
-        public int Left { get; set; }
-
-        public byte[] LastKey { get; private set; } = [];
-
-        public RecordKey Last { get; private set; } = RecordKey.BeforeAll;
-
-        public readonly SortedDictionary<RecordKey, byte[]> Found => found;
-
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
-        {
-            if (wanted.Contains(at))
-            {
-                found[at] = key.ToArray();
-            }
-
-            if (--Left == 0)
-            {
-                (LastKey, Last) = (key.ToArray(), at);
-            }
-
-            return Left > 0;
         }
     }
 }

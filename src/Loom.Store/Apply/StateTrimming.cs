@@ -11,8 +11,16 @@ namespace Loom.Store.Apply;
 /// </summary>
 internal sealed class StateTrimming
 {
+    /// <summary>
+    /// After ten minutes a capture ends at the next entry, and its reader is told. The member's own clock counts them.
+    /// Cluster time would not do: it leaps with the first entry after a rest, and while a member catches up.
+    /// </summary>
+    public const long CaptureLimitNanoseconds = 600_000_000_000;
+
     private readonly FairLock writer;
-    private readonly OpenCaptures captures = new();
+
+    // Those that are being read, the oldest first. Guarded by the applier's lock.
+    private readonly List<(StateSnapshot Snapshot, long Since)> captures = [];
     private StateGeneration state;
     private Compaction compaction;
     private GenerationOwner owner;
@@ -61,14 +69,21 @@ internal sealed class StateTrimming
     /// <summary>The applier: a batch was applied. A capture that has become too old ends.</summary>
     public void Advance()
     {
-        if (captures.Any && captures.Expire(Now()))
+        while (captures is [var oldest, ..] && Now() - oldest.Since >= CaptureLimitNanoseconds)
         {
-            MayGoOn?.Invoke();
+            oldest.Snapshot.End(
+                "it is older than ten minutes, and compaction cannot wait longer. A backup of this size needs a faster disk or link"
+            );
+            captures.RemoveAt(0);
+            if (captures.Count == 0)
+            {
+                MayGoOn?.Invoke();
+            }
         }
     }
 
     /// <summary>The applier: trims nothing until the capture has ended.</summary>
-    public void WaitFor(StateSnapshot capture) => captures.Add(capture, Now());
+    public void WaitFor(StateSnapshot capture) => captures.Add((capture, Now()));
 
     /// <summary>The reader of a capture has closed it. Any thread.</summary>
     public void GoOnWithout(StateSnapshot capture)
@@ -76,7 +91,7 @@ internal sealed class StateTrimming
         bool last;
         using (writer.Enter())
         {
-            last = captures.Remove(capture);
+            last = captures.RemoveAll(open => open.Snapshot == capture) > 0 && captures.Count == 0;
         }
 
         if (last)
@@ -90,7 +105,8 @@ internal sealed class StateTrimming
     {
         using (writer.Enter())
         {
-            captures.EndAll(why);
+            captures.ForEach(open => open.Snapshot.End(why));
+            captures.Clear();
         }
     }
 
@@ -108,7 +124,7 @@ internal sealed class StateTrimming
 #if LOOM_MUTATIONS
         Raft.Diagnostics.Mutations.On("S2-trim-under-capture") ||
 #endif
-        !captures.Any;
+        captures.Count == 0;
 
     private (Compaction Compaction, GenerationOwner Owner) For(StateGeneration next)
     {

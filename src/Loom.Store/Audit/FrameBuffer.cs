@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Loom.Platform;
+using Loom.Raft;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Audit;
@@ -11,13 +12,13 @@ internal sealed class FrameBuffer
     // Three bytes for each still fit a length of 16 bits. The ids of 1,024 leases fit.
     private const int MaxTextChars = 20_000;
 
-    private byte[] bytes = new byte[4096];
+    private readonly WireWriter writer = new(keptBytes: int.MaxValue);
 
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
-    public int Length { get; private set; }
+    public int Length => writer.Length;
 
-    public ReadOnlySpan<byte> Span => bytes.AsSpan(0, Length);
+    public ReadOnlySpan<byte> Span => writer.Written;
 
     /// <summary>The place of the first frame.</summary>
     public AuditPosition First { get; private set; }
@@ -27,21 +28,21 @@ internal sealed class FrameBuffer
     /// <summary>It has a record that retention keeps longer.</summary>
     public bool HasAdministrative { get; private set; }
 
-    public void Clear() => (Length, HasRecord, HasAdministrative) = (0, false, false);
+    public void Clear()
+    {
+        writer.Clear();
+        (HasRecord, HasAdministrative) = (false, false);
+    }
 
     /// <summary>A frame of another file, as it is.</summary>
     public void AddCopy(AuditFrame frame)
     {
         First = Length == 0 ? frame.At : First;
-        frame.Span.CopyTo(Take(frame.Length));
+        writer.Bytes(frame.Span);
     }
 
-    public void AddMark(AuditPosition previous, AuditPosition at, GapReason reason)
-    {
-        int begin = Begin(previous, at);
-        bytes[begin + 9] = (byte)reason;
-        End(begin);
-    }
+    public void AddMark(AuditPosition previous, AuditPosition at, GapReason reason) =>
+        End(Begin(previous, at, reason, actor: 0));
 
     public void AddRecord(
         AuditPosition previous,
@@ -54,13 +55,12 @@ internal sealed class FrameBuffer
     {
         HasRecord = true;
         HasAdministrative |= AuditChange.IsAdministrative(change.Operation);
-        int begin = Begin(previous, at);
-        bytes[begin + 10] = (byte)change.Actor;
-        BinaryPrimitives.WriteInt64LittleEndian(Take(8), clusterTime);
-        BinaryPrimitives.WriteInt64LittleEndian(Take(8), revision);
+        int begin = Begin(previous, at, reason: 0, change.Actor);
+        writer.Int64(clusterTime);
+        writer.Int64(revision);
         Add(change.Operation);
         Add(change.User);
-        Take(1)[0] = (byte)change.Details.Length;
+        writer.Byte((byte)change.Details.Length);
         foreach ((string name, string text) in change.Details)
         {
             Add(name);
@@ -69,35 +69,32 @@ internal sealed class FrameBuffer
 
         foreach (ref readonly Change key in keys)
         {
-            Take(1)[0] = key.IsTombstone ? (byte)1 : (byte)0;
-            key.Key.Span.CopyTo(Field(key.Key.Length));
+            writer.Bool(key.IsTombstone);
+            writer.ShortBlob(key.Key.Span);
         }
 
         End(begin);
     }
 
-    private static void Write(Span<byte> to, AuditPosition position)
-    {
-        BinaryPrimitives.WriteInt64LittleEndian(to, position.Index);
-        BinaryPrimitives.WriteInt32LittleEndian(to[8..], position.Part);
-    }
-
-    private int Begin(AuditPosition previous, AuditPosition at)
+    private int Begin(AuditPosition previous, AuditPosition at, GapReason reason, AuditActor actor)
     {
         int begin = Length;
         First = begin == 0 ? at : First;
-        Span<byte> header = Take(AuditFrame.HeaderBytes);
-        header.Clear();
-        header[8] = AuditFrame.Format;
-        Write(header[12..], previous);
-        Write(header[24..], at);
-        BinaryPrimitives.WriteInt64LittleEndian(header[36..], Time.GetUtcNow().UtcTicks);
+
+        // Room for the checksum and the length, which are known at the end.
+        writer.Int64(0);
+        writer.Bytes([AuditFrame.Format, (byte)reason, (byte)actor, 0]);
+        writer.Int64(previous.Index);
+        writer.Int32(previous.Part);
+        writer.Int64(at.Index);
+        writer.Int32(at.Part);
+        writer.Int64(Time.GetUtcNow().UtcTicks);
         return begin;
     }
 
     private void End(int begin)
     {
-        Span<byte> frame = bytes.AsSpan(begin..Length);
+        Span<byte> frame = writer.Patch(begin);
         BinaryPrimitives.WriteInt32LittleEndian(frame[4..], frame.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(frame, Crc32C.Continue(0, frame[4..]));
     }
@@ -105,23 +102,8 @@ internal sealed class FrameBuffer
     private void Add(string text)
     {
         string kept = text.Length <= MaxTextChars ? text : text[..MaxTextChars] + " …";
-        Encoding.UTF8.GetBytes(kept, Field(Encoding.UTF8.GetByteCount(kept)));
-    }
-
-    private Span<byte> Field(int length)
-    {
-        BinaryPrimitives.WriteUInt16LittleEndian(Take(2), checked((ushort)length));
-        return Take(length);
-    }
-
-    private Span<byte> Take(int count)
-    {
-        if (Length + count > bytes.Length)
-        {
-            Array.Resize(ref bytes, Math.Max(Length + count, 2 * bytes.Length));
-        }
-
-        Length += count;
-        return bytes.AsSpan(Length - count, count);
+        int length = Encoding.UTF8.GetByteCount(kept);
+        writer.UInt16(length);
+        Encoding.UTF8.GetBytes(kept, writer.Reserve(length));
     }
 }

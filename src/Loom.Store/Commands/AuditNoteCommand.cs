@@ -10,7 +10,7 @@ namespace Loom.Store.Commands;
 /// <param name="Member">The name of the member that was asked.</param>
 /// <param name="Text">What was asked for.</param>
 internal sealed record AuditNoteCommand(string Operation, AuditActor Actor, string User, string Member, string Text)
-    : Command
+    : ControlCommand(CommandKind.AuditNote)
 {
     /// <summary>Of each text. In UTF-8 they fit <see cref="CommandLimits.MaxNameBytes"/>.</summary>
     public const int MaxChars = CommandLimits.MaxNameBytes / 3;

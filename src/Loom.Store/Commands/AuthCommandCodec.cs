@@ -26,22 +26,6 @@ internal static class AuthCommandCodec
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    public static CommandKind KindOf(Command command) =>
-        command switch
-        {
-            AuthSwitchCommand => CommandKind.AuthSwitch,
-            UserAddCommand => CommandKind.UserAdd,
-            UserDeleteCommand => CommandKind.UserDelete,
-            UserPasswordCommand => CommandKind.UserPassword,
-            UserRoleCommand => CommandKind.UserRole,
-            RoleCommand => CommandKind.Role,
-            RolePermissionCommand => CommandKind.RolePermission,
-            AuthenticateCommand => CommandKind.Authenticate,
-            TokenUseCommand => CommandKind.TokenUse,
-            AuditNoteCommand => CommandKind.AuditNote,
-            _ => throw new ArgumentOutOfRangeException(nameof(command)),
-        };
-
     public static void Write(ref MessagePackWriter writer, Command command)
     {
         switch (command)

@@ -35,28 +35,33 @@ internal enum CommandKind : byte
 }
 
 /// <summary>One write, as the log carries it.</summary>
-internal abstract record Command
+internal abstract record Command(CommandKind Kind)
 {
+    public CommandKind Kind { get; } = Kind;
+
     /// <summary>On whose behalf; null: the cluster's own, or the embedding process's, which has every right.</summary>
     public Caller? Caller { get; init; }
 }
 
-internal sealed record PutCommand(PutOperation Put) : Command;
+internal sealed record PutCommand(PutOperation Put) : Command(CommandKind.Put);
 
-internal sealed record DeleteCommand(DeleteOperation Delete) : Command;
+internal sealed record DeleteCommand(DeleteOperation Delete) : Command(CommandKind.Delete);
 
-internal sealed record TransactionCommand(Transaction Transaction) : Command;
+internal sealed record TransactionCommand(Transaction Transaction) : Command(CommandKind.Transaction);
 
-internal sealed record CompactCommand(long Revision) : Command;
+/// <summary>Any command but a put, a delete or a transaction. It holds no operation on keys, and returns no pairs.</summary>
+internal abstract record ControlCommand(CommandKind Kind) : Command(Kind);
+
+internal sealed record CompactCommand(long Revision) : ControlCommand(CommandKind.Compact);
 
 /// <summary>Grants a lease, which its caller owns. The id is the proposer's choice; the time to live has its least already.</summary>
-internal sealed record LeaseGrantCommand(long Id, long Seconds) : Command;
+internal sealed record LeaseGrantCommand(long Id, long Seconds) : ControlCommand(CommandKind.LeaseGrant);
 
 /// <summary>Ends a lease and deletes its keys, whatever its time.</summary>
-internal sealed record LeaseRevokeCommand(long Id) : Command;
+internal sealed record LeaseRevokeCommand(long Id) : ControlCommand(CommandKind.LeaseRevoke);
 
 /// <summary>Gives leases their whole time again. One entry carries what many callers asked for. Ids ascend.</summary>
-internal sealed record LeaseRenewCommand(IReadOnlyList<long> Ids) : Command;
+internal sealed record LeaseRenewCommand(IReadOnlyList<long> Ids) : ControlCommand(CommandKind.LeaseRenew);
 
 /// <summary>
 /// Ends those of the leases that are due in the cluster time of this entry (T5), and deletes their keys: who proposes
@@ -65,10 +70,10 @@ internal sealed record LeaseRenewCommand(IReadOnlyList<long> Ids) : Command;
 /// come before the renewals that the change of leader held up.
 /// With no lease at all it only marks the time in the log. Ids ascend.
 /// </summary>
-internal sealed record LeaseExpireCommand(long Term, IReadOnlyList<long> Ids) : Command;
+internal sealed record LeaseExpireCommand(long Term, IReadOnlyList<long> Ids) : ControlCommand(CommandKind.LeaseExpire);
 
 /// <summary>Raises an alarm, or disarms it. <see cref="Alarm.IsAutomatic"/> counts only when it raises.</summary>
-internal sealed record AlarmCommand(bool Raises, Alarm Alarm) : Command;
+internal sealed record AlarmCommand(bool Raises, Alarm Alarm) : ControlCommand(CommandKind.Alarm);
 
 /// <summary>
 /// A payload that no version of Loom's encoder writes. <see cref="IsUnknownVersion"/> tells a newer writer from damage:

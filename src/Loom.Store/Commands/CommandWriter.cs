@@ -55,7 +55,7 @@ internal static class CommandWriter
         writer.Write(
             (command.Caller is null ? Format : FormatWithCaller) | (ReadsValues(command) ? ReadsValuesFlag : 0)
         );
-        writer.Write((byte)KindOf(command));
+        writer.Write((byte)command.Kind);
         if (command.Caller is { } caller)
         {
             writer.WriteArrayHeader(3);
@@ -119,22 +119,6 @@ internal static class CommandWriter
             CommandKind.LeaseRevoke => "the end of a lease",
             CommandKind.LeaseExpire => "the end of leases that were due",
             CommandKind kind => $"a command of kind {kind}",
-        };
-
-    public static CommandKind KindOf(Command command) =>
-        command switch
-        {
-            PutCommand => CommandKind.Put,
-            DeleteCommand => CommandKind.Delete,
-            TransactionCommand => CommandKind.Transaction,
-            CompactCommand => CommandKind.Compact,
-            LeaseGrantCommand => CommandKind.LeaseGrant,
-            LeaseRevokeCommand => CommandKind.LeaseRevoke,
-            LeaseRenewCommand => CommandKind.LeaseRenew,
-            LeaseExpireCommand => CommandKind.LeaseExpire,
-            AlarmCommand => CommandKind.Alarm,
-            ImportStep step => ImportStepCodec.KindOf(step),
-            _ => AuthCommandCodec.KindOf(command),
         };
 
     private static void WriteBody(ref MessagePackWriter writer, Command command)

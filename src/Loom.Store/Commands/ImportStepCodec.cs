@@ -16,16 +16,6 @@ internal static class ImportStepCodec
     /// <summary>Records or leases in one step. More would hold the applier for too long.</summary>
     public const int MaxItems = 16_384;
 
-    public static CommandKind KindOf(ImportStep step) =>
-        step switch
-        {
-            ImportBegin => CommandKind.ImportBegin,
-            ImportRecords => CommandKind.ImportRecords,
-            ImportLeases => CommandKind.ImportLeases,
-            ImportFinish => CommandKind.ImportFinish,
-            _ => throw new ArgumentOutOfRangeException(nameof(step)),
-        };
-
     public static int EstimateBytes(ImportRecords step) =>
         256 + step.Records.Sum(record => ImportedRecord.OverheadBytes + record.Key.Length + record.Value.Length);
 

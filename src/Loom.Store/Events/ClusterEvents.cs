@@ -44,29 +44,17 @@ internal sealed class ClusterEvents : IDisposable
         IEnumerable<LoomEvent> own = journal
             .Since(since)
             .Select(kept =>
-                Show(kept, here?.Name ?? options.Name, here?.Datacenter ?? options.Datacenter ?? options.Name)
+                kept.Show(here?.Name ?? options.Name, here?.Datacenter ?? options.Datacenter ?? options.Name)
             );
         IEnumerable<LoomEvent> others =
             from response in responses
             where response.Problem is null
             from kept in KeptEvent.ReadAll(response.Bytes.Span).OfType<KeptEvent>()
-            select Show(kept, response.Member.Name, response.Member.Datacenter);
+            select kept.Show(response.Member.Name, response.Member.Datacenter);
         return [.. own.Concat(others).OrderBy(shown => shown.Time)];
     }
 
     public void Dispose() => registration.Dispose();
-
-    private static LoomEvent Show(KeptEvent kept, string member, string datacenter) =>
-        new()
-        {
-            Time = kept.Time,
-            Member = member,
-            Datacenter = datacenter,
-            Level = kept.Level,
-            Id = kept.Id.Id,
-            Name = kept.Id.Name ?? "",
-            Text = kept.Text,
-        };
 
     private byte[] Respond(ReadOnlySpan<byte> request)
     {

@@ -24,6 +24,19 @@ internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Leve
     private const int MaxTextBytes = SlotBytes - TextAt;
     private const byte Format = 1;
 
+    /// <summary>As a user sees it.</summary>
+    public LoomEvent Show(string member, string datacenter) =>
+        new()
+        {
+            Time = Time,
+            Member = member,
+            Datacenter = datacenter,
+            Level = Level,
+            Id = Id.Id,
+            Name = Id.Name ?? "",
+            Text = Text,
+        };
+
     /// <summary>A text as a slot holds it. Peers choose parts of some texts, so no control character stays.</summary>
     public static string Fit(string text)
     {

@@ -64,9 +64,7 @@ internal sealed class IndexTrimming : IAsyncDisposable
         }
         catch (OperationCanceledException) { }
         // Whatever the error is, closing must go on to the node. The applier trims as well, and meets the same error.
-#pragma warning disable CA1031
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             log.LogCritical(
                 StoreEvents.TrimmingFailed,

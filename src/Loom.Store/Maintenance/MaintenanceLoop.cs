@@ -187,9 +187,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             } while (await timer.WaitForNextTickAsync(stop).ConfigureAwait(false));
         }
         catch (OperationCanceledException) { }
-#pragma warning disable CA1031 // Whatever it is: the replica goes on, and its operator must know what it does no more.
+        // Whatever it is: the replica goes on, and its operator must know what it does no more.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             log.LogCritical(
                 StoreEvents.MaintenanceFailed,

@@ -23,7 +23,7 @@ internal sealed class RevisionAges(long age, long pause)
         samples.Enqueue((now, revision));
 
         // The newest that is old enough is asked for: one such is kept in front.
-        while (samples.Count > 1 && now - Second().At >= age)
+        while (samples.Count > 1 && now - samples.ElementAt(1).At >= age)
         {
             samples.Dequeue();
         }
@@ -32,12 +32,4 @@ internal sealed class RevisionAges(long age, long pause)
     /// <summary>The newest revision that is known to be old; 0: none.</summary>
     public long Newest(long now) =>
         samples.TryPeek(out (long At, long Revision) oldest) && now - oldest.At >= age ? oldest.Revision : 0;
-
-    private (long At, long Revision) Second()
-    {
-        using Queue<(long At, long Revision)>.Enumerator each = samples.GetEnumerator();
-        each.MoveNext();
-        each.MoveNext();
-        return each.Current;
-    }
 }

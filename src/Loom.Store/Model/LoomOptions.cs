@@ -149,9 +149,6 @@ public sealed class LoomOptions
     /// </summary>
     public int MaxRequestBytes { get; set; }
 
-    /// <summary>The largest value of <see cref="MaxTransactionOperations"/>.</summary>
-    public const int MaxTransactionOperationsLimit = StoreOptionTable.MostTransactionOperations;
-
     /// <summary>
     /// Most conditions or operations in a list of a transaction; nested transactions share the rest (etcd's
     /// --max-txn-ops). Each member holds its own setting for the calls that it takes. Default 128; 1 to 10000.

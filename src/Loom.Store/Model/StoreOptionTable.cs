@@ -10,9 +10,8 @@ namespace Loom.Store.Model;
 /// </summary>
 internal static class StoreOptionTable
 {
-    // Constants, because LoomOptions makes them public.
+    // A constant, because LoomOptions makes it public.
     public const int LargestRequestBytes = 12 << 20;
-    public const int MostTransactionOperations = OperationLimits.MaxOperations;
 
     /// <summary>What a <see cref="LoomOptions.QuotaBytes"/> of 0 stands for.</summary>
     public const long UsualQuotaBytes = 2L << 30;
@@ -34,7 +33,7 @@ internal static class StoreOptionTable
         )
         {
             Least = 1,
-            Most = MostTransactionOperations,
+            Most = OperationLimits.MaxOperations,
         };
 
     public static RangeOption<TimeSpan> AutoCompactionPeriod { get; } =

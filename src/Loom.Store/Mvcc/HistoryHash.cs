@@ -26,23 +26,33 @@ internal static class HistoryHash
         CancellationToken cancellationToken
     )
     {
-        Sorter sorter = new(index, revision, compactRevision);
-        byte[] key = [];
-        RecordKey after = RecordKey.BeforeAll;
-        do
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            sorter.Seen.Clear();
-            index.VisitVersions(key, after, compactRevision, revision, ref sorter);
-            key = sorter.LastKey;
-            after = sorter.Seen.Count > 0 ? sorter.Seen[^1] : after;
-        } while (sorter.Seen.Count == Page);
+        List<RecordKey> counted = [],
+            live = [],
+            survivors = [];
+        new VersionPages(index, compactRevision, revision, Page, Sort).WalkAll(cancellationToken);
 
         // "No key is live" counts every key, also those whose live version is younger than the compaction.
-        List<RecordKey> counted = sorter.Recent;
-        counted.AddRange(sorter.Live.Count == 0 && !AnyLive(index, revision) ? sorter.Survivors : sorter.Live);
+        counted.AddRange(live.Count == 0 && !AnyLive(index, revision) ? survivors : live);
         counted.Sort();
         return Hash(records, CollectionsMarshal.AsSpan(counted), cancellationToken);
+
+        bool Sort(ReadOnlySpan<byte> key, RecordKey at)
+        {
+            if (at.Main > compactRevision)
+            {
+                counted.Add(at);
+            }
+            else if (index.TryFind(key, revision, out RecordKey now) && now == at)
+            {
+                live.Add(at);
+            }
+            else if (index.TryFind(key, compactRevision, out RecordKey kept) && kept == at)
+            {
+                survivors.Add(at);
+            }
+
+            return true;
+        }
     }
 
     private static uint Hash(IRecordReads records, ReadOnlySpan<RecordKey> keys, CancellationToken cancellationToken)
@@ -146,42 +156,6 @@ internal static class HistoryHash
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
             Found = true;
-            return false;
-        }
-    }
-
-    /// <summary>Which versions may count, in pages.</summary>
-    private struct Sorter(KeyIndex index, long revision, long compactRevision) : IVersionVisitor
-    {
-        public readonly List<RecordKey> Seen = [];
-        public readonly List<RecordKey> Recent = [];
-        public readonly List<RecordKey> Live = [];
-        public readonly List<RecordKey> Survivors = [];
-
-        public byte[] LastKey { get; private set; } = [];
-
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
-        {
-            Seen.Add(at);
-            if (at.Main > compactRevision)
-            {
-                Recent.Add(at);
-            }
-            else if (index.TryFind(key, revision, out RecordKey now) && now == at)
-            {
-                Live.Add(at);
-            }
-            else if (index.TryFind(key, compactRevision, out RecordKey kept) && kept == at)
-            {
-                Survivors.Add(at);
-            }
-
-            if (Seen.Count < Page)
-            {
-                return true;
-            }
-
-            LastKey = key.ToArray();
             return false;
         }
     }

@@ -62,22 +62,7 @@ internal static class LoomDirectory
     public static IReadOnlyList<LoomEvent> ReadEvents(string path)
     {
         using JournalFile file = new(path);
-        return
-        [
-            .. file.Peek()
-                .OfType<KeptEvent>()
-                .OrderBy(kept => kept.Number)
-                .Select(kept => new LoomEvent
-                {
-                    Time = kept.Time,
-                    Member = "",
-                    Datacenter = "",
-                    Level = kept.Level,
-                    Id = kept.Id.Id,
-                    Name = kept.Id.Name ?? "",
-                    Text = kept.Text,
-                }),
-        ];
+        return [.. file.Peek().OfType<KeptEvent>().OrderBy(kept => kept.Number).Select(kept => kept.Show("", ""))];
     }
 
     /// <summary>Why no member would start from it; null: it would, from what <paramref name="start"/> says.</summary>

@@ -18,7 +18,7 @@ internal sealed class FeatureGate(IRaftNode node, Func<CancellationToken, ValueT
     public ValueTask RequireAsync(Command command, CancellationToken cancellationToken) =>
         CommandLevel.Of(command) is var level && level <= reached
             ? ValueTask.CompletedTask
-            : LookUpAsync(level, CommandWriter.Describe(CommandWriter.KindOf(command)), cancellationToken);
+            : LookUpAsync(level, CommandWriter.Describe(command.Kind), cancellationToken);
 
     private async ValueTask LookUpAsync(int level, string what, CancellationToken cancellationToken)
     {

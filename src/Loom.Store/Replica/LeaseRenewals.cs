@@ -129,9 +129,8 @@ internal sealed class LeaseRenewals(
                         .SetResult(new LeaseRenewal(result.Revision, ids[i], TimeSpan.FromSeconds(result.Seconds[i])));
                 }
             }
-#pragma warning disable CA1031 // Every error goes to the callers: this task is not awaited.
+            // Every error goes to the callers: this task is not awaited.
             catch (Exception exception)
-#pragma warning restore CA1031
             {
                 foreach (TaskCompletionSource<LeaseRenewal> source in batch.Leases.Values)
                 {

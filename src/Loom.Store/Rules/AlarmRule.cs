@@ -28,7 +28,7 @@ internal static class AlarmRule
 
         if (!ReferenceEquals(before, after))
         {
-            state.Batch.SetAlarms(after);
+            state.Batch.Alarms = after;
         }
 
         // As in etcd: the alarm as it is active now; of a disarming the one that was, or none.

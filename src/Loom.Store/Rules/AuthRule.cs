@@ -57,9 +57,10 @@ internal static class AuthRule
             return Decision.Refuse(refusal, state.Batch.BeginRevision);
         }
 
-        state.Batch.SetTokens([
+        state.Batch.Tokens =
+        [
             new TokenUse(command.TokenDigest, new KnownToken(command.User, command.AuthRevision, state.EntryIndex)),
-        ]);
+        ];
         return new Decision(
             new Outcome(0, 0, state.Revision, state.EntryIndex),
             wantsResult ? new Revision(state.Revision) : null
@@ -69,7 +70,7 @@ internal static class AuthRule
     /// <summary>Those that still stand for their users (A3) begin their time again on every member.</summary>
     public static Decision Use(TokenUseCommand command, StagedView state, bool wantsResult)
     {
-        state.Batch.SetTokens([.. command.Uses.Where(use => use.Token.StandsIn(state.Auth))]);
+        state.Batch.Tokens = [.. command.Uses.Where(use => use.Token.StandsIn(state.Auth))];
         return new Decision(new Outcome(0, 0, state.Revision, 0), wantsResult ? new Revision(state.Revision) : null);
     }
 
@@ -82,7 +83,7 @@ internal static class AuthRule
 
         if (!ReferenceEquals(after, state.Auth))
         {
-            state.Batch.SetAuth(after);
+            state.Batch.Auth = after;
         }
 
         return 0;

@@ -21,7 +21,7 @@ internal static class CompactRule
             return Decision.Refuse(LoomErrorCode.FutureRevision, state.Revision);
         }
 
-        state.Batch.Compact(revision);
+        state.Batch.CompactTo = revision;
         return new Decision(new Outcome(0, 0, state.Revision, 0), wantsResult ? new Revision(state.Revision) : null);
     }
 }

@@ -180,27 +180,20 @@ internal sealed class DuplicateKeys
         for (int i = 0; i < deletes.Length; i++)
         {
             KeyRange range = deleteRanges[i];
-            int from = FirstFrom(ranked, range.Start.Span);
+            int from = FirstFrom(ranked, range.Start);
             deletes[i] = (
                 from,
-                !range.IsSingle ? FirstFrom(ranked, range.End.Span)
+                !range.IsSingle ? FirstFrom(ranked, range.End)
                 : from < distinct && ranked[from].Span.SequenceEqual(range.Start.Span) ? from + 1
                 : from
             );
         }
     }
 
-    private static int FirstFrom(ReadOnlySpan<ReadOnlyMemory<byte>> ranked, ReadOnlySpan<byte> key)
+    private static int FirstFrom(ReadOnlySpan<ReadOnlyMemory<byte>> ranked, ReadOnlyMemory<byte> key)
     {
-        int low = 0,
-            high = ranked.Length;
-        while (low < high)
-        {
-            int middle = (low + high) >>> 1;
-            (low, high) = ranked[middle].Span.SequenceCompareTo(key) < 0 ? (middle + 1, high) : (low, middle);
-        }
-
-        return low;
+        int at = ranked.BinarySearch(key, ByteOrder.Instance);
+        return at >= 0 ? at : ~at;
     }
 
     /// <summary>

@@ -134,7 +134,7 @@ internal static class ImportRule
         if (compacted > 0)
         {
             // Also where it stands already: the new records may have replaced versions of that revision.
-            state.Batch.Compact(Math.Min(compacted, next.Main));
+            state.Batch.CompactTo = Math.Min(compacted, next.Main);
         }
 
         return compacted > MaxRevision ? LoomErrorCode.ImportRefused
@@ -185,7 +185,7 @@ internal static class ImportRule
         try
         {
             AuthState joined = state.Auth.Join(AuthStateCodec.Decode(finish.Users.Span));
-            state.Batch.SetAuth(joined);
+            state.Batch.Auth = joined;
             return !joined.IsWithinLimits ? LoomErrorCode.TooMuchAuth
                 : joined.IsEnabled && joined.FindUser(AuthUser.Root) is not { IsRoot: true }
                     ? LoomErrorCode.RootRoleMissing

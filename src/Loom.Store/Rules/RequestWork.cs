@@ -39,18 +39,7 @@ internal ref struct RequestWork(ReadView state)
             DeleteCommand delete => !delete.Delete.PreviousValues || new RequestWork(state).Add(delete.Delete),
 
             // These look at no more than they name.
-            PutCommand
-            or CompactCommand
-            or LeaseGrantCommand
-            or LeaseRevokeCommand
-            or LeaseRenewCommand
-            or LeaseExpireCommand
-            or AlarmCommand
-            or AuthCommand
-            or AuthenticateCommand
-            or AuditNoteCommand
-            or ImportStep
-            or TokenUseCommand => true,
+            PutCommand or ControlCommand => true,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 

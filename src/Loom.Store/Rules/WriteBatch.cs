@@ -32,18 +32,18 @@ internal sealed class WriteBatch
     public long BeginRevision { get; private set; }
 
     /// <summary>A new compacted revision, or null.</summary>
-    public long? CompactTo { get; private set; }
+    public long? CompactTo { get; set; }
 
     /// <summary>The alarms from now on, or null when they stay as they are.</summary>
-    public AlarmTable? Alarms { get; private set; }
+    public AlarmTable? Alarms { get; set; }
 
     /// <summary>Users and roles from now on, or null when they stay as they are.</summary>
-    public AuthState? Auth { get; private set; }
+    public AuthState? Auth { get; set; }
 
     /// <summary>
     /// Tokens that are given, or named as used. They are no part of the state: each member keeps its own.
     /// </summary>
-    public IReadOnlyList<TokenUse> Tokens { get; private set; } = [];
+    public IReadOnlyList<TokenUse> Tokens { get; set; } = [];
 
     /// <summary>The entry is a step of an import. Then <see cref="Import"/> is in force from now on.</summary>
     public bool SetsImport { get; private set; }
@@ -101,17 +101,9 @@ internal sealed class WriteBatch
 
     public void Delete(ReadOnlyMemory<byte> key) => Add(new Change(NextKey(), true, key, default, 0, 0, 0));
 
-    public void Compact(long revision) => CompactTo = revision;
-
     public void SetLease(in Lease lease) => leases.Add(new LeaseChange(lease, Ends: false));
 
     public void EndLease(in Lease lease) => leases.Add(new LeaseChange(lease, Ends: true));
-
-    public void SetAlarms(AlarmTable alarms) => Alarms = alarms;
-
-    public void SetAuth(AuthState auth) => Auth = auth;
-
-    public void SetTokens(IReadOnlyList<TokenUse> tokens) => Tokens = tokens;
 
     public void SetImport(ImportState? import) => (SetsImport, Import) = (true, import);
 

@@ -15,18 +15,7 @@ internal static class WriteResponseSize
         {
             TransactionCommand transaction => transaction.Transaction.MaxBytes,
             DeleteCommand delete => delete.Delete.MaxBytes,
-            PutCommand
-            or CompactCommand
-            or LeaseGrantCommand
-            or LeaseRevokeCommand
-            or LeaseRenewCommand
-            or LeaseExpireCommand
-            or AlarmCommand
-            or AuthCommand
-            or AuthenticateCommand
-            or AuditNoteCommand
-            or ImportStep
-            or TokenUseCommand => 0,
+            PutCommand or ControlCommand => 0,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 

@@ -9,12 +9,11 @@ namespace Loom.Store.Snapshots;
 /// Turns a captured state into the pieces of an archive, one after the other, holding one at a time. Blocks on the
 /// disk; one thread at a time.
 /// </summary>
-internal sealed class BackupWriter : IDisposable
+internal sealed class BackupWriter(RaftSnapshot snapshot) : IDisposable
 {
     // Each piece costs its reader a change of threads, or a call of the system.
     private const int ChunkBytes = 256 * 1024;
 
-    private readonly RaftSnapshot snapshot;
     private readonly IncrementalHash digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly ArrayBufferWriter<byte> piece = new();
     private ReadOnlyMemory<byte> cursor;
@@ -23,18 +22,6 @@ internal sealed class BackupWriter : IDisposable
     private long stateBytes;
     private long written;
     private Stage stage;
-
-    public BackupWriter(RaftSnapshot snapshot)
-    {
-        this.snapshot = snapshot;
-        long frames = 1 + (snapshot.State.EstimatedBytes / ChunkBytes);
-        EstimatedBytes =
-            snapshot.Manifest.Length
-            + snapshot.State.EstimatedBytes
-            + (frames * 256)
-            + BackupArchive.Alignment
-            + BackupArchive.DigestBytes;
-    }
 
     private enum Stage
     {
@@ -45,7 +32,12 @@ internal sealed class BackupWriter : IDisposable
     }
 
     /// <summary>Roughly how long the archive will be.</summary>
-    public long EstimatedBytes { get; }
+    public long EstimatedBytes { get; } =
+        snapshot.Manifest.Length
+        + snapshot.State.EstimatedBytes
+        + ((1 + (snapshot.State.EstimatedBytes / ChunkBytes)) * 256)
+        + BackupArchive.Alignment
+        + BackupArchive.DigestBytes;
 
     /// <summary>The next piece, in the memory of the one before. Empty: that was all.</summary>
     /// <exception cref="RaftException">The state cannot be read on (<see cref="IStateSnapshot.Read"/>).</exception>

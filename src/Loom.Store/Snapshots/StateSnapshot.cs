@@ -7,7 +7,7 @@ namespace Loom.Store.Snapshots;
 /// <summary>
 /// The state at one revision, read in the order of the disk while the applier goes on. It holds no copy: versions
 /// above its revision are passed over, and nothing at or below it goes as long as it is open, because compaction waits
-/// (<see cref="OpenCaptures"/>). Its reads wait for no reader of the applier's.
+/// (<c>StateTrimming</c>). Its reads wait for no reader of the applier's.
 /// </summary>
 internal sealed class StateSnapshot(
     StatePosition at,

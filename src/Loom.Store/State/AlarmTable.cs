@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Loom.Raft;
 
 namespace Loom.Store.State;
@@ -61,52 +60,40 @@ internal sealed class AlarmTable
     public AlarmTable Without(AlarmKind kind, ulong member) =>
         Position(kind, member, out int at) ? new AlarmTable([.. alarms[..at], .. alarms[(at + 1)..]]) : this;
 
-    public void Encode(Span<byte> bytes)
+    public void Encode(WireWriter writer)
     {
-        bytes[0] = Format;
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes[1..], (ushort)alarms.Length);
-        for (int i = 0; i < alarms.Length; i++)
+        writer.Byte(Format);
+        writer.UInt16(alarms.Length);
+        foreach (Alarm alarm in alarms)
         {
-            Span<byte> place = bytes.Slice(HeaderBytes + (i * AlarmBytes), AlarmBytes);
-            place[0] = (byte)alarms[i].Kind;
-            place[1] = alarms[i].IsAutomatic ? Automatic : (byte)0;
-            BinaryPrimitives.WriteUInt64LittleEndian(place[2..], alarms[i].Member.Value);
+            writer.Byte((byte)alarm.Kind);
+            writer.Byte(alarm.IsAutomatic ? Automatic : (byte)0);
+            writer.UInt64(alarm.Member.Value);
         }
     }
 
     /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
-    public static AlarmTable Decode(ReadOnlySpan<byte> bytes)
+    public static AlarmTable Decode(ReadOnlySpan<byte> bytes) => StateErrors.Read(Part, bytes, Read);
+
+    private static AlarmTable Read(ref WireReader reader)
     {
-        if (bytes.Length < HeaderBytes)
+        StateErrors.RequireFormat(Part, reader.Byte(), Format);
+        int count = reader.UInt16();
+        if (count > MaxAlarms || reader.Remaining != count * AlarmBytes)
         {
-            throw Damaged($"{bytes.Length} bytes");
-        }
-
-        if (bytes[0] != Format)
-        {
-            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format}");
-        }
-
-        int count = BinaryPrimitives.ReadUInt16LittleEndian(bytes[1..]);
-        if (count > MaxAlarms || bytes.Length != HeaderBytes + (count * AlarmBytes))
-        {
-            throw Damaged($"{count} alarms in {bytes.Length} bytes");
+            throw Damaged($"{count} alarms in {reader.Remaining} bytes");
         }
 
         Alarm[] alarms = new Alarm[count];
         for (int i = 0; i < count; i++)
         {
-            ReadOnlySpan<byte> place = bytes.Slice(HeaderBytes + (i * AlarmBytes), AlarmBytes);
-            alarms[i] = new Alarm(
-                (AlarmKind)place[0],
-                new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(place[2..])),
-                (place[1] & Automatic) != 0
-            );
-            if (place[0] is < (byte)AlarmKind.NoSpace or > (byte)AlarmKind.LowDisk || (place[1] & ~Automatic) != 0)
+            (byte kind, byte flags) = (reader.Byte(), reader.Byte());
+            if (kind is < (byte)AlarmKind.NoSpace or > (byte)AlarmKind.LowDisk || (flags & ~Automatic) != 0)
             {
-                throw StateErrors.Unknown($"An alarm has kind {place[0]} and flags {place[1]}");
+                throw StateErrors.Unknown($"An alarm has kind {kind} and flags {flags}");
             }
 
+            alarms[i] = new Alarm((AlarmKind)kind, new MemberId(reader.UInt64()), flags == Automatic);
             if (i > 0 && Compare(alarms[i - 1], alarms[i].Kind, alarms[i].Member.Value) >= 0)
             {
                 throw Damaged("alarms out of order");

@@ -1,4 +1,4 @@
-using System.Buffers.Binary;
+using System.Text;
 using Loom.Raft;
 
 namespace Loom.Store.State;
@@ -18,12 +18,11 @@ internal sealed class AllLeases
 {
     private const string Part = "The table of leases";
     private const byte Format = 2;
-    private const int HeaderBytes = 5;
-    private const int LeaseBytes = 24;
-    private const int EntryBytes = LeaseBytes + LeaseOwners.PlaceBytes;
+    private const int HeaderBytes = 7;
+    private const int EntryBytes = 26;
 
     private readonly IReadOnlyList<Lease>[] pages;
-    private LeaseOwners? owners;
+    private string[]? owners;
 
     /// <param name="leases">In order; given over.</param>
     public AllLeases(Lease[] leases)
@@ -45,70 +44,56 @@ internal sealed class AllLeases
     /// <summary>When the next one is due, in cluster time; long.MaxValue: there is none.</summary>
     public long NextExpiry => Count > 0 ? pages[0][0].Expiry : long.MaxValue;
 
-    public int EncodedBytes => HeaderBytes + Owners.EncodedBytes + (Count * EntryBytes);
+    public int EncodedBytes =>
+        HeaderBytes + Owners.Sum(name => 2 + Encoding.UTF8.GetByteCount(name)) + (Count * EntryBytes);
 
     // Gathered when they are written down, and not while the applier waits.
-    private LeaseOwners Owners => owners ??= LeaseOwners.Of(InOrder);
+    private string[] Owners =>
+        owners ??= [.. InOrder.Select(lease => lease.Owner).OfType<string>().Distinct().Order(StringComparer.Ordinal)];
 
     /// <param name="pages">In order, and none of them empty. Nothing may change them any more.</param>
     /// <param name="count">How many leases there are in all.</param>
     public static AllLeases InPages(IReadOnlyList<Lease>[] pages, int count) => new(pages, count);
 
-    public void Encode(Span<byte> bytes)
+    public void Encode(WireWriter writer)
     {
-        LeaseOwners owners = Owners;
-        bytes[0] = Format;
-        BinaryPrimitives.WriteInt32LittleEndian(bytes[1..], Count);
-        Span<byte> rest = bytes[HeaderBytes..];
-        owners.Encode(rest);
-        rest = rest[owners.EncodedBytes..];
+        string[] names = Owners;
+        writer.Byte(Format);
+        writer.Int32(Count);
+        writer.UInt16(names.Length);
+        Array.ForEach(names, writer.ShortText);
         foreach (Lease lease in InOrder)
         {
-            Encode(lease, rest);
-            owners.EncodePlace(lease.Owner, rest[LeaseBytes..]);
-            rest = rest[EntryBytes..];
+            Encode(lease, writer);
+            writer.UInt16(lease.Owner is null ? 0 : 1 + Array.BinarySearch(names, lease.Owner, StringComparer.Ordinal));
         }
     }
 
-    /// <summary>24 bytes, without the owner.</summary>
-    public static void Encode(in Lease lease, Span<byte> place)
+    /// <summary>Without the owner.</summary>
+    public static void Encode(in Lease lease, WireWriter writer)
     {
-        BinaryPrimitives.WriteInt64LittleEndian(place, lease.Id);
-        BinaryPrimitives.WriteInt64LittleEndian(place[8..], lease.GrantedSeconds);
-        BinaryPrimitives.WriteInt64LittleEndian(place[16..], lease.Expiry);
+        writer.Int64(lease.Id);
+        writer.Int64(lease.GrantedSeconds);
+        writer.Int64(lease.Expiry);
     }
 
     /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
-    public static AllLeases Decode(ReadOnlySpan<byte> bytes)
+    public static AllLeases Decode(ReadOnlySpan<byte> bytes) => StateErrors.Read(Part, bytes, Read);
+
+    private static AllLeases Read(ref WireReader reader)
     {
-        if (bytes.Length < HeaderBytes)
+        StateErrors.RequireFormat(Part, reader.Byte(), Format);
+        uint count = reader.UInt32();
+        string[] owners = ReadOwners(ref reader);
+        if (count > LeaseTable.MaxLeases || reader.Remaining != count * EntryBytes)
         {
-            throw Damaged($"{bytes.Length} bytes");
-        }
-
-        if (bytes[0] != Format)
-        {
-            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format}");
-        }
-
-        uint count = BinaryPrimitives.ReadUInt32LittleEndian(bytes[1..]);
-        ReadOnlySpan<byte> rest = bytes[HeaderBytes..];
-        LeaseOwners owners = LeaseOwners.Decode(ref rest);
-        if (count > LeaseTable.MaxLeases || rest.Length != count * EntryBytes)
-        {
-            throw Damaged($"{count} leases in {bytes.Length} bytes");
+            throw Damaged($"{count} leases in {reader.Remaining} bytes");
         }
 
         Lease[] leases = new Lease[count];
         for (int i = 0; i < leases.Length; i++)
         {
-            ReadOnlySpan<byte> place = rest.Slice(i * EntryBytes, EntryBytes);
-            leases[i] = new Lease(
-                BinaryPrimitives.ReadInt64LittleEndian(place),
-                BinaryPrimitives.ReadInt64LittleEndian(place[8..]),
-                BinaryPrimitives.ReadInt64LittleEndian(place[16..]),
-                owners.At(place[LeaseBytes..])
-            );
+            leases[i] = new Lease(reader.Int64(), reader.Int64(), reader.Int64(), OwnerAt(reader.UInt16(), owners));
             if (leases[i].Id == 0 || leases[i].GrantedSeconds is < 1 or > Lease.MaxSeconds || leases[i].Expiry < 0)
             {
                 throw Damaged($"{leases[i]}");
@@ -122,6 +107,27 @@ internal sealed class AllLeases
 
         return new AllLeases(leases);
     }
+
+    private static string[] ReadOwners(ref WireReader reader)
+    {
+        int count = reader.UInt16();
+        string[] names = count <= LeaseTable.MaxOwners ? new string[count] : throw Damaged($"{count} owners");
+        for (int i = 0; i < count; i++)
+        {
+            names[i] = AuthStateCodec.ReadName(ref reader);
+            if (i > 0 && string.CompareOrdinal(names[i - 1], names[i]) >= 0)
+            {
+                throw Damaged("owners out of order");
+            }
+        }
+
+        return names;
+    }
+
+    private static string? OwnerAt(int place, string[] owners) =>
+        place == 0 ? null
+        : place <= owners.Length ? owners[place - 1]
+        : throw Damaged($"owner {place} of {owners.Length}");
 
     internal static RaftException Damaged(string what) => StateErrors.Damaged(Part, what);
 }

@@ -51,15 +51,6 @@ internal sealed class AuthState(bool isEnabled, long revision, long enabledRevis
         && roles.Length <= AuthLimits.MaxRoles
         && EncodedBytes <= AuthLimits.MaxBytes;
 
-    /// <summary>For the codec, which has checked the invariants.</summary>
-    public static AuthState Load(
-        bool isEnabled,
-        long revision,
-        long enabledRevision,
-        AuthUser[] users,
-        AuthRole[] roles
-    ) => new(isEnabled, revision, enabledRevision, users, roles);
-
     public AuthUser? FindUser(string name) =>
         Position(users, static user => user.Name, name, out int at) ? users[at] : null;
 

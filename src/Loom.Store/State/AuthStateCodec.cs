@@ -61,7 +61,7 @@ internal static class AuthStateCodec
         writer.UInt32((uint)state.Roles.Count);
         foreach (AuthUser user in state.Users)
         {
-            writer.ShortBlob(Encoding.UTF8.GetBytes(user.Name));
+            writer.ShortText(user.Name);
             writer.Byte(user.HasPassword ? HasPassword : (byte)0);
             writer.Int64(user.CredentialsRevision);
             writer.Byte((byte)user.PasswordHash.Length);
@@ -69,13 +69,13 @@ internal static class AuthStateCodec
             writer.UInt16(user.Roles.Count);
             foreach (string role in user.Roles)
             {
-                writer.ShortBlob(Encoding.UTF8.GetBytes(role));
+                writer.ShortText(role);
             }
         }
 
         foreach (AuthRole role in state.Roles)
         {
-            writer.ShortBlob(Encoding.UTF8.GetBytes(role.Name));
+            writer.ShortText(role.Name);
             writer.UInt16(role.Permissions.Count);
             foreach (Permission permission in role.Permissions)
             {
@@ -89,35 +89,23 @@ internal static class AuthStateCodec
     }
 
     /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
-    public static AuthState Decode(ReadOnlySpan<byte> bytes)
+    public static AuthState Decode(ReadOnlySpan<byte> bytes) => StateErrors.Read(Part, bytes, Read);
+
+    private static AuthState Read(ref WireReader reader)
     {
-        if (!bytes.IsEmpty && bytes[0] != Format)
+        int length = reader.Remaining;
+        StateErrors.RequireFormat(Part, reader.Byte(), Format);
+        if (length is < HeaderBytes or > AuthLimits.MaxBytes)
         {
-            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format}");
+            throw Damaged($"{length} bytes");
         }
 
-        if (bytes.Length is < HeaderBytes or > AuthLimits.MaxBytes)
+        byte flags = reader.Byte();
+        if ((flags & ~Enabled) != 0)
         {
-            throw Damaged($"{bytes.Length} bytes");
+            throw StateErrors.Unknown($"The table of users and roles has flags {flags}");
         }
 
-        if ((bytes[1] & ~Enabled) != 0)
-        {
-            throw StateErrors.Unknown($"The table of users and roles has flags {bytes[1]}");
-        }
-
-        try
-        {
-            return Read(new WireReader(bytes[2..]), bytes[1] == Enabled);
-        }
-        catch (WireException exception)
-        {
-            throw Damaged(exception.Message);
-        }
-    }
-
-    private static AuthState Read(WireReader reader, bool isEnabled)
-    {
         (long revision, long enabledRevision) = (reader.Int64(), reader.Int64());
         (uint users, uint roles) = (reader.UInt32(), reader.UInt32());
         if (
@@ -145,8 +133,7 @@ internal static class AuthStateCodec
             RequireOrder(i > 0 ? foundRoles[i - 1].Name : null, foundRoles[i].Name);
         }
 
-        reader.End();
-        return AuthState.Load(isEnabled, revision, enabledRevision, foundUsers, foundRoles);
+        return new AuthState(flags == Enabled, revision, enabledRevision, foundUsers, foundRoles);
     }
 
     private static AuthUser ReadUser(ref WireReader reader, long revision)
@@ -211,16 +198,17 @@ internal static class AuthStateCodec
     private static RaftException Damaged(string what) => StateErrors.Damaged(Part, what);
 
     private static int AtMost(int limit, int count) =>
-        count <= limit ? count : throw Damaged($"{count} where at most {limit} may be");
+        count <= limit ? count : throw new WireException($"{count} where at most {limit} may be");
 
     private static byte[] ReadKey(ref WireReader reader) =>
         reader.Take(AtMost(OperationLimits.MaxKeyBytes, reader.UInt16())).ToArray();
 
-    private static string ReadName(ref WireReader reader)
+    /// <summary>Of a user or a role. The owners of leases are written alike.</summary>
+    public static string ReadName(ref WireReader reader)
     {
         ReadOnlySpan<byte> name = reader.Take(AtMost(AuthLimits.MaxNameBytes, reader.UInt16()));
         return name.IsEmpty || !Utf8.IsValid(name)
-            ? throw Damaged("a name that is empty or no text")
+            ? throw new WireException("a name that is empty or no text")
             : Encoding.UTF8.GetString(name);
     }
 }

@@ -1,5 +1,5 @@
-using Loom.Platform;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 
 namespace Loom.Store.State;
 
@@ -22,7 +22,7 @@ internal sealed class AuthTokens
     private const long Unstamped = -1;
 
     private readonly Lock gate = new();
-    private readonly Dictionary<ReadOnlyMemory<byte>, LinkedListNode<Known>> byDigest = new(DigestEquality.Instance);
+    private readonly Dictionary<ReadOnlyMemory<byte>, LinkedListNode<Known>> byDigest = new(KeyEquality.Instance);
 
     // The one that came, or was used, last at the end.
     private readonly LinkedList<Known> byUse = new();
@@ -214,15 +214,5 @@ internal sealed class AuthTokens
             bool isUsed = UsedAt != Unstamped && now - UsedAt <= timeToLive;
             return unnamed > (isUsed ? timeToLive * 3 / 2 : timeToLive);
         }
-    }
-
-    /// <summary>Only for look-ups: nothing is ever enumerated in its order.</summary>
-    private sealed class DigestEquality : IEqualityComparer<ReadOnlyMemory<byte>>
-    {
-        public static readonly DigestEquality Instance = new();
-
-        public bool Equals(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceEqual(y.Span);
-
-        public int GetHashCode(ReadOnlyMemory<byte> digest) => (int)Crc32C.Append(Crc32C.Start, digest.Span);
     }
 }

@@ -1,4 +1,4 @@
-using System.Buffers.Binary;
+using Loom.Raft;
 
 namespace Loom.Store.State;
 
@@ -15,17 +15,12 @@ internal sealed record ImportState(ulong Source, long Run, int NextSub)
 {
     public const int EncodedBytes = 20;
 
-    public static ImportState Decode(ReadOnlySpan<byte> bytes) =>
-        new(
-            BinaryPrimitives.ReadUInt64LittleEndian(bytes),
-            BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]),
-            BinaryPrimitives.ReadInt32LittleEndian(bytes[16..])
-        );
+    public static ImportState Read(ref WireReader reader) => new(reader.UInt64(), reader.Int64(), reader.Int32());
 
-    public void Encode(Span<byte> bytes)
+    public void Encode(WireWriter writer)
     {
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes, Source);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes[8..], Run);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes[16..], NextSub);
+        writer.UInt64(Source);
+        writer.Int64(Run);
+        writer.Int32(NextSub);
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Loom.Raft;
 
 namespace Loom.Store.State;
@@ -45,80 +44,53 @@ internal sealed record MachineState(
 
     public byte[] Encode()
     {
-        byte[] bytes = new byte[HeaderBytes + Alarms.EncodedBytes + Leases.EncodedBytes + Auth.EncodedBytes];
-        bytes[0] = Format;
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(1), Revision);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(9), CompactRevision);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(17), Epoch);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(25), Alarms.EncodedBytes);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(29), Leases.EncodedBytes);
-        Alarms.Encode(bytes.AsSpan(HeaderBytes));
-        Leases.Encode(bytes.AsSpan(HeaderBytes + Alarms.EncodedBytes));
-        Auth.Encode().CopyTo(bytes.AsSpan(HeaderBytes + Alarms.EncodedBytes + Leases.EncodedBytes));
-        if (Import is not null)
-        {
-            Array.Resize(ref bytes, bytes.Length + ImportState.EncodedBytes);
-            bytes[0] = FormatWithImport;
-            Import.Encode(bytes.AsSpan(^ImportState.EncodedBytes));
-        }
-
-        return bytes;
+        (int alarmBytes, int leaseBytes) = (Alarms.EncodedBytes, Leases.EncodedBytes);
+        WireWriter writer = new(HeaderBytes + alarmBytes + leaseBytes + Auth.EncodedBytes + ImportState.EncodedBytes);
+        writer.Byte(Import is null ? Format : FormatWithImport);
+        writer.Int64(Revision);
+        writer.Int64(CompactRevision);
+        writer.Int64(Epoch);
+        writer.Int32(alarmBytes);
+        writer.Int32(leaseBytes);
+        Alarms.Encode(writer);
+        Leases.Encode(writer);
+        writer.Bytes(Auth.Encode());
+        Import?.Encode(writer);
+        return writer.Written.ToArray();
     }
 
     /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
-    public static MachineState Decode(ReadOnlySpan<byte> bytes)
+    public static MachineState Decode(ReadOnlySpan<byte> bytes) => StateErrors.Read(Part, bytes, Read);
+
+    private static MachineState Read(ref WireReader reader)
     {
-        if (bytes is [FormatWithImport, ..])
+        byte format = reader.Byte();
+        if (format is not (Format or FormatWithImport))
         {
-            return bytes.Length < HeaderBytes + ImportState.EncodedBytes
-                ? throw Damaged($"{bytes.Length} bytes")
-                : Decode([Format, .. bytes[1..^ImportState.EncodedBytes]]) with
-                {
-                    Import = ImportState.Decode(bytes[^ImportState.EncodedBytes..]),
-                };
+            throw StateErrors.OtherFormat(Part, format, $"{Format} and {FormatWithImport}");
         }
 
-        if (bytes is [not Format, ..])
-        {
-            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format} and {FormatWithImport}");
-        }
-
-        if (bytes.Length < HeaderBytes)
-        {
-            throw Damaged($"{bytes.Length} bytes");
-        }
-
-        long revision = BinaryPrimitives.ReadInt64LittleEndian(bytes[1..]);
-        long compacted = BinaryPrimitives.ReadInt64LittleEndian(bytes[9..]);
-        long epoch = BinaryPrimitives.ReadInt64LittleEndian(bytes[17..]);
+        (long revision, long compacted, long epoch) = (reader.Int64(), reader.Int64(), reader.Int64());
         if (revision < 1 || compacted < -1 || compacted > revision || epoch < 0)
         {
             throw Damaged($"revision {revision}, compacted {compacted}, epoch {epoch}");
         }
 
-        ReadOnlySpan<byte> tables = bytes[HeaderBytes..];
-        ReadOnlySpan<byte> alarms = Take(ref tables, BinaryPrimitives.ReadUInt32LittleEndian(bytes[25..]), "alarms");
-        ReadOnlySpan<byte> leases = Take(ref tables, BinaryPrimitives.ReadUInt32LittleEndian(bytes[29..]), "leases");
+        (int alarmBytes, int leaseBytes) = (reader.Int32(), reader.Int32());
+        ReadOnlySpan<byte> alarms = reader.Take(alarmBytes);
+        ReadOnlySpan<byte> leases = reader.Take(leaseBytes);
+        ReadOnlySpan<byte> auth = reader.Take(reader.Remaining - (format == Format ? 0 : ImportState.EncodedBytes));
         return new MachineState(
             revision,
             compacted,
             AlarmTable.Decode(alarms),
             AllLeases.Decode(leases),
-            AuthStateCodec.Decode(tables),
+            AuthStateCodec.Decode(auth),
             epoch
-        );
-    }
-
-    private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> tables, uint length, string what)
-    {
-        if (length > tables.Length)
+        )
         {
-            throw Damaged($"{what} of {length} bytes in {tables.Length}");
-        }
-
-        ReadOnlySpan<byte> taken = tables[..(int)length];
-        tables = tables[(int)length..];
-        return taken;
+            Import = format == Format ? null : ImportState.Read(ref reader),
+        };
     }
 
     private static RaftException Damaged(string what) => StateErrors.Damaged(Part, what);

@@ -5,6 +5,30 @@ namespace Loom.Store.State;
 /// <summary>Why a part of a checkpoint or snapshot cannot be read.</summary>
 internal static class StateErrors
 {
+    /// <summary>Reads a part from all of these bytes. If they end early, or more follow, the part is damaged.</summary>
+    public static T Read<T>(string part, ReadOnlySpan<byte> bytes, WireDecoder<T> read)
+    {
+        try
+        {
+            WireReader reader = new(bytes);
+            T value = read(ref reader);
+            reader.End();
+            return value;
+        }
+        catch (WireException exception)
+        {
+            throw Damaged(part, exception.Message);
+        }
+    }
+
+    public static void RequireFormat(string part, byte format, byte known)
+    {
+        if (format != known)
+        {
+            throw OtherFormat(part, format, $"{known}");
+        }
+    }
+
     public static RaftException Damaged(string part, string what) =>
         RaftException.Corruption(
             $"{part} is damaged ({what}). The checkpoint or snapshot that holds it cannot be used."

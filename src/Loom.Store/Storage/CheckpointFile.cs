@@ -56,24 +56,24 @@ internal sealed record CheckpointFile
     {
         ReadOnlySpan<byte> section = Stored.At.Section.Span,
             state = Stored.State.Span;
-        byte[] bytes = new byte[HeaderBytes + 12 + Log.Length + section.Length + state.Length];
-        Span<byte> head = bytes;
-        "LMCK"u8.CopyTo(head);
-        BinaryPrimitives.WriteInt32LittleEndian(head[4..], Version);
-        BinaryPrimitives.WriteInt32LittleEndian(head[12..], bytes.Length);
-        BinaryPrimitives.WriteUInt64LittleEndian(head[16..], ClusterId);
-        BinaryPrimitives.WriteUInt64LittleEndian(head[24..], Member.Value);
-        BinaryPrimitives.WriteInt64LittleEndian(head[32..], Generation);
-        BinaryPrimitives.WriteInt64LittleEndian(head[40..], Stored.At.Index);
-        BinaryPrimitives.WriteInt64LittleEndian(head[48..], Stored.At.Term);
-        BinaryPrimitives.WriteInt32LittleEndian(head[56..], PageBytes);
-        BinaryPrimitives.WriteInt32LittleEndian(head[60..], SegmentBytes);
-        Span<byte> rest = head[HeaderBytes..];
-        Put(ref rest, Log);
-        Put(ref rest, section);
-        Put(ref rest, state);
-        BinaryPrimitives.WriteUInt32LittleEndian(head[8..], Crc32C.OfHeader(bytes));
-        return bytes;
+        int length = HeaderBytes + 12 + Log.Length + section.Length + state.Length;
+        WireWriter writer = new(length);
+        writer.Bytes("LMCK"u8);
+        writer.Int32(Version);
+        writer.UInt32(0);
+        writer.Int32(length);
+        writer.UInt64(ClusterId);
+        writer.UInt64(Member.Value);
+        writer.Int64(Generation);
+        writer.Int64(Stored.At.Index);
+        writer.Int64(Stored.At.Term);
+        writer.Int32(PageBytes);
+        writer.Int32(SegmentBytes);
+        writer.Blob(Log);
+        writer.Blob(section);
+        writer.Blob(state);
+        BinaryPrimitives.WriteUInt32LittleEndian(writer.Patch(8), Crc32C.OfHeader(writer.Written));
+        return writer.Written.ToArray();
     }
 
     /// <exception cref="CheckpointDamagedException">It is not such a file.</exception>
@@ -102,51 +102,30 @@ internal sealed record CheckpointFile
             );
         }
 
-        ReadOnlySpan<byte> rest = bytes[HeaderBytes..];
-        byte[] log = Take(path, ref rest),
-            section = Take(path, ref rest),
-            state = Take(path, ref rest);
+        try
+        {
+            return Read(new WireReader(bytes[16..]));
+        }
+        catch (WireException exception)
+        {
+            throw new CheckpointDamagedException(path, HeaderBytes, exception.Message);
+        }
+    }
+
+    private static CheckpointFile Read(WireReader reader)
+    {
+        (ulong cluster, ulong member, long generation) = (reader.UInt64(), reader.UInt64(), reader.Int64());
+        (long index, long term) = (reader.Int64(), reader.Int64());
         return new CheckpointFile
         {
-            ClusterId = BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
-            Member = new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..])),
-            Generation = BinaryPrimitives.ReadInt64LittleEndian(bytes[32..]),
-            Stored = new StoredState(
-                new StatePosition(
-                    BinaryPrimitives.ReadInt64LittleEndian(bytes[40..]),
-                    BinaryPrimitives.ReadInt64LittleEndian(bytes[48..]),
-                    section
-                ),
-                state
-            ),
-            PageBytes = BinaryPrimitives.ReadInt32LittleEndian(bytes[56..]),
-            SegmentBytes = BinaryPrimitives.ReadInt32LittleEndian(bytes[60..]),
-            Log = log,
+            ClusterId = cluster,
+            Member = new MemberId(member),
+            Generation = generation,
+            PageBytes = reader.Int32(),
+            SegmentBytes = reader.Int32(),
+            Log = reader.Blob().ToArray(),
+            Stored = new StoredState(new StatePosition(index, term, reader.Blob().ToArray()), reader.Blob().ToArray()),
         };
-    }
-
-    private static void Put(ref Span<byte> rest, ReadOnlySpan<byte> bytes)
-    {
-        BinaryPrimitives.WriteInt32LittleEndian(rest, bytes.Length);
-        bytes.CopyTo(rest[4..]);
-        rest = rest[(4 + bytes.Length)..];
-    }
-
-    private static byte[] Take(string path, ref ReadOnlySpan<byte> rest)
-    {
-        int length = rest.Length < 4 ? -1 : BinaryPrimitives.ReadInt32LittleEndian(rest);
-        if (length < 0 || length > rest.Length - 4)
-        {
-            throw new CheckpointDamagedException(
-                path,
-                HeaderBytes,
-                $"a part of it has {length} bytes, where {rest.Length} are left"
-            );
-        }
-
-        byte[] taken = rest.Slice(4, length).ToArray();
-        rest = rest[(4 + length)..];
-        return taken;
     }
 }
 

@@ -165,9 +165,8 @@ internal sealed class RecordCheckpoints(
                 inner: e
             );
         }
-#pragma warning disable CA1031 // Whatever it was, there is no checkpoint, and the replica ends.
+        // Whatever it was, there is no checkpoint, and the replica ends.
         catch (Exception e)
-#pragma warning restore CA1031
         {
             failure = e;
             errors.Report(e);

@@ -72,9 +72,8 @@ internal sealed class RecordDevice : StorageDeviceBase
                     Files.FlushBehind(segmentId);
                 }
             }
-#pragma warning disable CA1031 // Whatever it was, the page is lost and the replica ends.
+            // Whatever it was, the page is lost and the replica ends.
             catch (Exception e)
-#pragma warning restore CA1031
             {
                 errors.Report(
                     new IOException(

@@ -80,9 +80,7 @@ internal sealed class RecordThreads(string name, int limit, RecordErrors errors)
                 work();
             }
             // Thrown by FASTER out of a completion: what it was doing will never end, so the replica does.
-#pragma warning disable CA1031
             catch (Exception e)
-#pragma warning restore CA1031
             {
                 errors.Report(e);
             }

@@ -32,10 +32,7 @@ internal static class CommandLabel
             PutCommand put => put.Put.Key,
             DeleteCommand delete => delete.Delete.Range.Start,
             TransactionCommand transaction => KeyOf(transaction.Transaction),
-            CompactCommand or LeaseGrantCommand or LeaseRevokeCommand or LeaseRenewCommand or LeaseExpireCommand =>
-                default,
-            AlarmCommand or AuthCommand or AuthenticateCommand or AuditNoteCommand or TokenUseCommand => default,
-            ImportStep => default,
+            ControlCommand => default,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 

@@ -94,9 +94,8 @@ internal sealed class WatchDispatcher : IAsyncDisposable
             }
         }
         catch (OperationCanceledException) { }
-#pragma warning disable CA1031 // Whatever it is: no watch may fall silent without a word.
+        // Whatever it is: no watch may fall silent without a word.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             log.LogCritical(
                 StoreEvents.WatchesFailed,

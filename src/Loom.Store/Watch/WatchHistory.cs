@@ -126,20 +126,7 @@ internal static class WatchHistory
     )
     {
         List<RecordKey> keys = [];
-        byte[] start = query.Range.Start.ToArray();
-        RecordKey after = RecordKey.BeforeAll;
-        while (true)
-        {
-            Finder finder = new(query.Range, revision, IndexBudget, keys);
-            state.Index.VisitVersions(start, after, revision, revision, ref finder);
-            if (!finder.IsExhausted)
-            {
-                break;
-            }
-
-            (start, after) = (finder.LastKey, finder.Last);
-        }
-
+        Find(state.Index, query.Range, revision, revision, revision, keys).WalkAll();
         keys.Sort();
         ReadRecords(state.Records, query, CollectionsMarshal.AsSpan(keys), found);
         return revision;
@@ -156,10 +143,8 @@ internal static class WatchHistory
     )
     {
         List<RecordKey> keys = [];
-        Finder finder = new(query.Range, from, IndexBudget, keys);
         through = upTo;
-        state.Index.VisitVersions(query.Range.Start.Span, RecordKey.BeforeAll, from - 1, upTo, ref finder);
-        if (finder.IsExhausted)
+        if (Find(state.Index, query.Range, from - 1, from, upTo, keys).Next())
         {
             return false;
         }
@@ -340,41 +325,28 @@ internal static class WatchHistory
 
     private static LoomException Corruption(RecordGoneException gone) => RecordCodec.Malformed(gone.At, "is gone");
 
-    /// <summary>The versions of a range from a revision on.</summary>
-    private struct Finder(KeyRange range, long from, int budget, List<RecordKey> found) : IVersionVisitor
+    /// <summary>A walk that finds the versions of a range from a revision on. A page is the budget of the index.</summary>
+    private static VersionPages Find(
+        KeyIndex index,
+        KeyRange range,
+        long compacted,
+        long from,
+        long upTo,
+        List<RecordKey> found
+    )
     {
-        private readonly KeyRange range = range;
-        private int left = budget;
+        return new(index, compacted, upTo, IndexBudget, Visit) { Start = range.Start };
 
-        /// <summary>It stopped because of the budget.</summary>
-        public bool IsExhausted { get; private set; }
-
-        public byte[] LastKey { get; private set; } = [];
-
-        public RecordKey Last { get; private set; }
-
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
+        bool Visit(ReadOnlySpan<byte> key, RecordKey at)
         {
-            if (!range.Contains(key))
-            {
-                // The walk begins at the range's first key: it has left the range.
-                return false;
-            }
-
-            if (at.Main >= from)
+            // The walk begins at the range's first key: outside of the range it has left it.
+            bool isInside = range.Contains(key);
+            if (isInside && at.Main >= from)
             {
                 found.Add(at);
             }
 
-            if (--left > 0)
-            {
-                return true;
-            }
-
-            IsExhausted = true;
-            LastKey = key.ToArray();
-            Last = at;
-            return false;
+            return isInside;
         }
     }
 }

@@ -26,12 +26,15 @@ internal sealed class WatchHub
 
     private readonly Lock gate = new();
     private readonly LiveWatchers live;
-    private readonly AllWatchers all = new();
+
+    // Live or behind. Each knows its place, so one goes as fast as it comes, however many there are.
+    private readonly LinkedList<Watcher> all = new();
     private readonly KeptRevision[] one = new KeptRevision[1];
     private StateGeneration state;
     private long published;
     private long dispatched;
     private bool closed;
+    private volatile int count;
 
     public WatchHub(StateGeneration state, WatchLimits limits)
     {
@@ -54,21 +57,15 @@ internal sealed class WatchHub
     public StateGeneration State => Volatile.Read(ref state);
 
     /// <summary>How many watches there are.</summary>
-    public int Count => all.Count;
+    public int Count => count;
 
     /// <summary>The ranges of so many watches, for an operator. One that is not live is reading history.</summary>
     public List<(KeyRange Range, bool IsLive)> Some(int most)
     {
-        List<(KeyRange, bool)> some = new(Math.Min(most, Count));
         lock (gate)
         {
-            for (List<Watcher>.Enumerator each = all.GetEnumerator(); some.Count < most && each.MoveNext(); )
-            {
-                some.Add((each.Current.Range, each.Current.IsLive));
-            }
+            return [.. all.Take(most).Select(watcher => (watcher.Range, watcher.IsLive))];
         }
-
-        return some;
     }
 
     /// <summary>The applier, after the revision was published.</summary>
@@ -111,11 +108,11 @@ internal sealed class WatchHub
             live.FallBehind(behind, told);
             if (isOther)
             {
-                all.EndWith(() => WatchEnds.NewEpoch(next.Epoch, next.CompactRevision));
+                EndEach(() => WatchEnds.NewEpoch(next.Epoch, next.CompactRevision));
             }
             else if (next.Import is not null)
             {
-                all.EndWith(NodeErrors.Importing);
+                EndEach(NodeErrors.Importing);
             }
         }
 
@@ -137,7 +134,7 @@ internal sealed class WatchHub
     {
         lock (gate)
         {
-            all.EndWith(why);
+            EndEach(why);
         }
     }
 
@@ -175,7 +172,8 @@ internal sealed class WatchHub
 
             now = new(Math.Max(state.Revision, dispatched));
             watcher.Next = watcher.Query.From.Number > 0 ? watcher.Query.From.Number : now.Number + 1;
-            all.Add(watcher);
+            watcher.PlaceInAll = all.AddLast(watcher);
+            count = all.Count;
             if (watcher.Next < state.CompactRevision)
             {
                 watcher.EndWith(WatchEnds.Compacted(watcher.Next, state.CompactRevision));
@@ -390,9 +388,25 @@ internal sealed class WatchHub
         }
     }
 
+    /// <summary>Each gets an exception of its own.</summary>
+    private void EndEach(Func<LoomException> why)
+    {
+        foreach (Watcher watcher in all)
+        {
+            watcher.EndWith(why());
+        }
+    }
+
     private void TakeOut(Watcher watcher)
     {
-        if (all.Remove(watcher) && watcher.IsLive)
+        if (watcher.PlaceInAll is not { } place)
+        {
+            return;
+        }
+
+        all.Remove(place);
+        (watcher.PlaceInAll, count) = (null, all.Count);
+        if (watcher.IsLive)
         {
             live.Remove(watcher);
         }

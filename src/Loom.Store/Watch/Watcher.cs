@@ -54,8 +54,8 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
 
     public int PlaceInNode { get; set; }
 
-    /// <summary>The hub's: its place among all; negative: it is not there any more.</summary>
-    public int PlaceInAll { get; set; } = -1;
+    /// <summary>The hub's: its place among all; null: it is not there any more.</summary>
+    public LinkedListNode<Watcher>? PlaceInAll { get; set; }
 
     public bool IsLive => Place is not null;
 

@@ -51,6 +51,15 @@ internal sealed class BatchHashTests
         }
     }
 
+    /// <summary>Goal: members of two versions compare their hashes, so no version may hash an entry otherwise.</summary>
+    [Test]
+    public void The_hashes_stay_the_same()
+    {
+        Command[] commands = [.. Pairs.Select(pair => pair.One), new ImportBegin(2, 3), new CompactCommand(1)];
+        UInt128 all = commands.Aggregate(UInt128.Zero, (sum, command) => sum ^ Apply(command).Hash);
+        Assert.That($"{all:X32}", Is.EqualTo("188D11B79D49F5859AB511EFA75DC8FE"));
+    }
+
     private static ApplyResult Apply(Command command)
     {
         using LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());

@@ -192,7 +192,7 @@ internal sealed class SnapshotTests
     [Test]
     public void A_capture_ends_after_ten_minutes_of_its_own_and_not_when_cluster_time_leaps()
     {
-        const long Hour = 6 * OpenCaptures.LimitNanoseconds;
+        const long Hour = 6 * StateTrimming.CaptureLimitNanoseconds;
         PutCommand put = new(new PutOperation("x"u8.ToArray(), default));
         long now = Hour;
         using LoomStateMachine machine = Small();
@@ -203,7 +203,7 @@ internal sealed class SnapshotTests
 
         // The first entry after a rest, and then one of a member that catches up.
         Apply(machine, new CompactCommand(machine.Revision), clusterTime: Hour);
-        now += OpenCaptures.LimitNanoseconds - 1;
+        now += StateTrimming.CaptureLimitNanoseconds - 1;
         Apply(machine, put, clusterTime: 2 * Hour);
         Assert.That(capture.Read(first.Cursor, 100), Is.Not.Null);
 

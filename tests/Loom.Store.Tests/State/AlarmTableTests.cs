@@ -117,6 +117,26 @@ internal sealed class AlarmTableTests
         );
     }
 
+    /// <summary>Goal: owners and an import keep their bytes, because older checkpoints and backups hold them.</summary>
+    [Test]
+    public void Owners_and_an_import_keep_their_bytes()
+    {
+        AllLeases leases = new([new Lease(4, 60, 9, "b"), new Lease(5, 60, 9, "a")]);
+        MachineState state = MachineState.Initial with { Leases = leases, Import = new ImportState(1, 2, 3) };
+        const string Header =
+            "05" + "0100000000000000" + "FFFFFFFFFFFFFFFF" + "0000000000000000" + "03000000" + "41000000";
+        const string Owners = "0200" + "010061" + "010062";
+        const string First = "0400000000000000" + "3C00000000000000" + "0900000000000000" + "0200";
+        const string Second = "0500000000000000" + "3C00000000000000" + "0900000000000000" + "0100";
+        const string Import = "0100000000000000" + "0200000000000000" + "03000000";
+        string nobody = Convert.ToHexString(AuthState.Initial.Encode());
+        Assert.That(
+            Convert.ToHexString(state.Encode()),
+            Is.EqualTo(Header + "010000" + "02" + "02000000" + Owners + First + Second + nobody + Import)
+        );
+        Assert.That(MachineState.Decode(state.Encode()).Import, Is.EqualTo(state.Import));
+    }
+
     /// <summary>
     /// The holder's checksum finds damage; here whatever the bytes are, it is one exception and nothing else, and a
     /// state that cannot be is refused.
@@ -187,8 +207,9 @@ internal sealed class AlarmTableTests
 
     private static byte[] Bytes(AlarmTable table)
     {
-        byte[] bytes = new byte[table.EncodedBytes];
-        table.Encode(bytes);
-        return bytes;
+        WireWriter writer = new();
+        table.Encode(writer);
+        Assert.That(writer.Length, Is.EqualTo(table.EncodedBytes));
+        return writer.Written.ToArray();
     }
 }

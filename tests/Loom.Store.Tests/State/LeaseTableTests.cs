@@ -149,9 +149,10 @@ internal sealed class LeaseTableTests
 
     private static byte[] Bytes(AllLeases leases)
     {
-        byte[] bytes = new byte[leases.EncodedBytes];
-        leases.Encode(bytes);
-        return bytes;
+        WireWriter writer = new();
+        leases.Encode(writer);
+        Assert.That(writer.Length, Is.EqualTo(leases.EncodedBytes));
+        return writer.Written.ToArray();
     }
 
     private static NUnit.Framework.Constraints.EqualConstraint<RaftErrorCode> Refused(RaftErrorCode code) =>

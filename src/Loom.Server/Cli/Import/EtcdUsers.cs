@@ -38,7 +38,7 @@ internal static class EtcdUsers
                 .Select(pair => Role(StoredRole.Parser.ParseFrom(pair.Value.Span)))
                 .OrderBy(role => role.Name, StringComparer.Ordinal),
         ];
-        return Checked(AuthState.Load(isEnabled, revision, 0, users, roles));
+        return Checked(new AuthState(isEnabled, revision, 0, users, roles));
     }
 
     private static AuthUser User(StoredUser user) =>
