@@ -8,7 +8,6 @@ namespace Loom.Store;
 /// The left side of a condition on a number. There are no ≤ and ≥ in the protocol: use &lt; and &gt;.
 /// </summary>
 [SuppressMessage("Usage", "CA2231", Justification = "the operators build conditions, they do not compare operands")]
-[SuppressMessage("Usage", "CA2225", Justification = "the operators are the notation")]
 // the operators build conditions: equality of the struct itself stays the default
 public readonly struct CompareNumber
 {

@@ -9,7 +9,6 @@ namespace Loom.Store;
 /// The left side of a condition on a value: bytes compare as unsigned, a prefix before what it begins.
 /// </summary>
 [SuppressMessage("Usage", "CA2231", Justification = "the operators build conditions, they do not compare operands")]
-[SuppressMessage("Usage", "CA2225", Justification = "the operators are the notation")]
 public readonly struct CompareValue
 {
     private readonly KeyRange range;

@@ -193,9 +193,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
             results.Complete();
         }
         // A client that goes, a connection that breaks, a stream that this side ends: each is the end of the stream.
-#pragma warning disable CA1031
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             results.TryComplete(exception is OperationCanceledException ? null : exception);
         }

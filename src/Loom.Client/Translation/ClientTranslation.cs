@@ -224,16 +224,7 @@ internal static class ClientTranslation
     private static Revision At(Wire.ResponseHeader? header, Revision outer) =>
         header is { Revision: > 0 } ? new Revision(header.Revision) : outer;
 
-    private static KeyValue[] Pairs(RepeatedField<Wire.KeyValue> pairs)
-    {
-        KeyValue[] all = pairs.Count == 0 ? [] : new KeyValue[pairs.Count];
-        for (int i = 0; i < all.Length; i++)
-        {
-            all[i] = Pair(pairs[i]);
-        }
-
-        return all;
-    }
+    private static KeyValue[] Pairs(RepeatedField<Wire.KeyValue> pairs) => [.. pairs.Select(Pair)];
 
     private static KeyValue Pair(Wire.KeyValue pair) =>
         new(

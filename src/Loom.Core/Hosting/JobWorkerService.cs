@@ -51,11 +51,10 @@ internal sealed class JobWorkerService(LoomJobs jobs, IServiceProvider services,
                 // The store is closed for good.
                 return;
             }
-#pragma warning disable CA1031 // Whatever ends the worker must not end the host.
+            // Whatever ends the worker must not end the host.
             catch (Exception exception)
-#pragma warning restore CA1031
             {
-                options.LoggerFactory?.CreateLogger(JobEvents.Category).WorkerEnded(exception, Jobs.Name);
+                options.LoggerFactory?.CreateLogger(JobLog.Category).WorkerEnded(exception, Jobs.Name);
                 await Task.Delay(RestartDelay, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

@@ -135,9 +135,8 @@ internal sealed class LeaderServiceRunner<
                 await running.ConfigureAwait(false);
                 return null;
             }
-#pragma warning disable CA1031 // Whatever a service throws ends its term, not the host.
+            // Whatever a service throws ends its term, not the host.
             catch (Exception exception)
-#pragma warning restore CA1031
             {
                 return exception;
             }
@@ -161,9 +160,8 @@ internal sealed class LeaderServiceRunner<
                 (service as IDisposable)?.Dispose();
             }
         }
-#pragma warning disable CA1031 // As above.
+        // As above.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             log?.LogError(
                 StoreEvents.ServiceDisposeFailed,

@@ -148,7 +148,7 @@ public sealed partial class LoomBuilder
             {
                 Payload = payload(GetStore(provider)).ToArray(),
             },
-            provider.GetService<ILoggerFactory>()?.CreateLogger(Jobs.JobEvents.Category) ?? NullLogger.Instance
+            provider.GetService<ILoggerFactory>()?.CreateLogger(Jobs.JobLog.Category) ?? NullLogger.Instance
         )
         {
             Opened = OpenedOf(provider),

@@ -209,9 +209,8 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         {
             OnReload();
         }
-#pragma warning disable CA1031 // A listener may throw anything, and no caller would handle it.
+        // A listener may throw anything, and no caller would handle it.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             Exception cause = exception.GetBaseException();
             Tell(
@@ -230,9 +229,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         {
             options.OnError?.Invoke(error);
         }
-#pragma warning disable CA1031 // Said so on the option: following goes on.
-        catch (Exception)
-#pragma warning restore CA1031
-        { }
+        // Said so on the option: following goes on.
+        catch (Exception) { }
     }
 }

@@ -271,7 +271,7 @@ internal sealed class HandlerRun(HeldJob held, CancellationToken stop)
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
-            held.Worker.Log.EndNotSaved(held.Id, held.Keys.Queue, exception.Message);
+            held.Worker.Log.JobEndNotSaved(held.Id, held.Keys.Queue, exception.Message);
         }
     }
 }

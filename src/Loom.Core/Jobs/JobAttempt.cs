@@ -24,12 +24,14 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         await using (held.ConfigureAwait(false))
         {
             stop.Begun.ThrowIfCancellationRequested();
-            AttemptMeasurement? measurement = AttemptMeasurement.Begin(held);
+            JobMetrics? metrics = JobMetrics.Of(held.Store) is { IsEnabled: true } wanted ? wanted : null;
+            metrics?.Began(held);
+            long began = Stopwatch.GetTimestamp();
             Exception? exception = await CatchAsync(handler).ConfigureAwait(false);
-            measurement?.HandlerEnded();
+            TimeSpan ran = Stopwatch.GetElapsedTime(began);
             returned();
             await SettleAsync(exception).ConfigureAwait(false);
-            measurement?.End();
+            metrics?.Ended(held, ran);
         }
     }
 
@@ -58,9 +60,8 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             await job.Run.FinishAsync().ConfigureAwait(false);
             return null;
         }
-#pragma warning disable CA1031 // Whatever a handler throws fails its job, not the worker.
+        // Whatever a handler throws fails its job, not the worker.
         catch (Exception thrown)
-#pragma warning restore CA1031
         {
             _ = span?.SetStatus(ActivityStatusCode.Error, thrown.Message);
             if (stop.Abandoned.IsCancellationRequested)
@@ -115,13 +116,13 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         }
         catch (FenceLostException)
         {
-            Log.ClaimLost(held.Id, held.Keys.Queue);
+            Log.JobLost(held.Id, held.Keys.Queue);
         }
         catch (Exception refusal)
             when (refusal is LoomException or (InvalidOperationException and not ObjectDisposedException))
         {
             // InvalidOperationException: the handler has not awaited its own call to end the job. The fence decides.
-            Log.EndNotSaved(held.Id, held.Keys.Queue, refusal.Message);
+            Log.JobEndNotSaved(held.Id, held.Keys.Queue, refusal.Message);
 
             // Given back, the job is due at once. Without a pause it would run again and again.
             await Task.Delay(IdempotentRetry.AfterRefusal, stop.Begun).ConfigureAwait(false);
@@ -138,7 +139,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         {
             if (exception is not (null or OperationCanceledException))
             {
-                Log.FailedAfterEnd(exception, held.Id, held.Keys.Queue);
+                Log.HandlerThrewLate(exception, held.Id, held.Keys.Queue);
             }
 
             return null;
@@ -166,14 +167,14 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
         if (held.IsLost || held.IsStopped)
         {
-            Log.ClaimLost(held.Id, held.Keys.Queue);
+            Log.JobLost(held.Id, held.Keys.Queue);
             return null;
         }
 
         if (stop.Begun.IsCancellationRequested)
         {
             // Client libraries wrap a cancellation, and the services of a handler may have stopped first.
-            Log.GivenBack(exception is OperationCanceledException ? null : exception, held.Id, held.Keys.Queue);
+            Log.JobGivenBack(exception is OperationCanceledException ? null : exception, held.Id, held.Keys.Queue);
             return null;
         }
 
@@ -204,7 +205,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
     private RunEnd Failed(Exception? exception)
     {
-        Log.AttemptFailed(exception, held.Record.Attempts, held.Id, held.Keys.Queue);
+        Log.JobFailed(exception, held.Record.Attempts, held.Id, held.Keys.Queue);
         string error = exception?.ToString()
             ?? "The handler returned, but its own call to complete or fail the job had not succeeded.";
         return job.Failure(error, exception);

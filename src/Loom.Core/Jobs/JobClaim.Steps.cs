@@ -225,7 +225,6 @@ public sealed partial class JobClaim
         return end.Task;
     }
 
-#pragma warning disable CA1812 // Its only value is null.
+    // Its only value is null.
     private sealed class NoResult;
-#pragma warning restore CA1812
 }

@@ -21,9 +21,7 @@ public sealed record JobFilter
     public string? Error { get; init; }
 
     /// <summary>The jobs in one state.</summary>
-#pragma warning disable CA2225 // The property State is the named form.
     public static implicit operator JobFilter(JobState state) => new() { State = state };
-#pragma warning restore CA2225
 
     /// <summary>The reader has chosen the ids.</summary>
     internal bool Matches(JobRecord job) =>

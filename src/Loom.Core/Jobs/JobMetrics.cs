@@ -60,12 +60,22 @@ internal sealed class JobMetrics(Meter meter)
         }
     }
 
-    public void Began(string queue, string? kind, TimeSpan waited) =>
-        wait.Record(Math.Max(0, waited.TotalSeconds), TagsOf(queue, kind));
-
-    public void Ended(string queue, string? kind, string outcome, TimeSpan ran)
+    public void Began(HeldJob held)
     {
-        TagList tags = TagsOf(queue, kind);
+        if (held.DueAt is { } due)
+        {
+            wait.Record(
+                Math.Max(0, (held.Store.Time.GetUtcNow() - due).TotalSeconds),
+                TagsOf(held.Keys.Queue, held.Record.Kind)
+            );
+        }
+    }
+
+    /// <summary>To be called before the claim is disposed of.</summary>
+    public void Ended(HeldJob held, TimeSpan ran)
+    {
+        string outcome = held.Outcome ?? (held.IsLost || held.IsStopped ? "lost" : "given_back");
+        TagList tags = TagsOf(held.Keys.Queue, held.Record.Kind);
         duration.Record(ran.TotalSeconds, tags);
         tags.Add("outcome", outcome);
         attempts.Add(1, tags);

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Unicode;
 
 namespace Loom.Store.Jobs;
 
@@ -30,23 +31,30 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
                 is [KeyValue first]
         )
         {
-            int length = first.Key.Span[JobKeys.Root.Length..].IndexOf((byte)'/');
-            if (length < 0)
-            {
-                rest = rest with { Start = After(first.Key) };
-                continue;
-            }
-
-            string name = Encoding.UTF8.GetString(first.Key.Span.Slice(JobKeys.Root.Length, length));
-            if (JobKeys.IsName(name))
-            {
-                names.Add(name);
-            }
-
-            rest = rest with { Start = KeyRange.Prefix(first.Key[..(JobKeys.Root.Length + length + 1)]).End };
+            rest = rest with { Start = PassQueue(first.Key, names) };
         }
 
         return names;
+    }
+
+    /// <summary>Adds the queue of a key to the names, and returns where the next queue may begin.</summary>
+    /// <remarks>Any client may have written the key, so it may belong to no queue.</remarks>
+    public static ReadOnlyMemory<byte> PassQueue(ReadOnlyMemory<byte> key, List<string> names)
+    {
+        int root = JobKeys.Root.Length;
+        int length = key.Span[root..].IndexOf((byte)'/');
+        if (length < 0)
+        {
+            return After(key);
+        }
+
+        ReadOnlySpan<byte> name = key.Span.Slice(root, length);
+        if (Utf8.IsValid(name) && Encoding.UTF8.GetString(name) is var text && JobKeys.IsName(text))
+        {
+            names.Add(text);
+        }
+
+        return KeyRange.Prefix(key[..(root + length + 1)]).End;
     }
 
     public static RangeOperation Count(KeyRange range) => new(new RangeQuery(range) { CountOnly = true });

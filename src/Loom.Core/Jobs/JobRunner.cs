@@ -109,9 +109,8 @@ internal sealed class JobRunner(
             await work.ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested) { }
-#pragma warning disable CA1031 // RunAsync throws it.
+        // RunAsync throws it.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             Interlocked.CompareExchange(ref failure, ExceptionDispatchInfo.Capture(exception), null);
             await ending.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -135,7 +134,7 @@ internal sealed class JobRunner(
                     && Interlocked.CompareExchange(ref nextComplaint, now + ComplaintMilliseconds, due) == due
                 )
                 {
-                    parts.Log.ClaimRefused(parts.Keys.Queue, exception.Message);
+                    parts.Log.JobsNotClaimed(parts.Keys.Queue, exception.Message);
                 }
 
                 await Task.Delay(IdempotentRetry.AfterRefusal, stop).ConfigureAwait(false);

@@ -79,7 +79,7 @@ internal static class JobValues
     }
 }
 
-#pragma warning disable CA1032 // Loom alone throws it, and callers catch its base.
+// Loom alone throws it, and callers catch its base.
 internal sealed class UnreadableJobException(string what, Exception? inner)
     : LoomException(
         LoomErrorCode.UnreadableRecord,
@@ -90,4 +90,3 @@ internal sealed class UnreadableJobException(string what, Exception? inner)
     /// <summary>The signal that cannot be read, if no run has gone on from it. Another value may take its place.</summary>
     public string? Signal { get; set; }
 }
-#pragma warning restore CA1032

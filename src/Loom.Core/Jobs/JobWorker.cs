@@ -46,7 +46,7 @@ internal sealed class JobWorker : IAsyncDisposable
             new QueueView(queue.Keys, lease.WorkerId, options.Kinds),
             lease,
             new RunningHooks(HooksAtOnce, HookStopTimeout, stop.Token),
-            options.LoggerFactory?.CreateLogger(JobEvents.Category) ?? NullLogger.Instance
+            options.LoggerFactory?.CreateLogger(JobLog.Category) ?? NullLogger.Instance
         );
         (claimer, Watch) = (new Claimer(Parts), new QueueWatch(store, queue, Parts.View));
         idle = new IdleWait(Parts.View.JobsChanged, store.Time);

@@ -1,4 +1,3 @@
-using System.Text;
 using Loom.Store.Model;
 
 namespace Loom.Store.Jobs;
@@ -18,7 +17,6 @@ internal static class QueueSurvey
     {
         List<string> names = [];
         KeyRange rest = KeyRange.Prefix(JobKeys.Root);
-        int root = rest.Start.Length;
         for (int reads = 0; store.Range(new(rest) { Limit = 1, KeysOnly = true }).Pairs is [KeyValue first]; reads++)
         {
             if (reads == MostQueues)
@@ -26,21 +24,7 @@ internal static class QueueSurvey
                 return (names, true);
             }
 
-            int length = first.Key.Span[root..].IndexOf((byte)'/');
-            ReadOnlySpan<byte> name = first.Key.Span.Slice(root, Math.Max(0, length));
-            if (
-                System.Text.Unicode.Utf8.IsValid(name)
-                && Encoding.UTF8.GetString(name) is var text
-                && JobKeys.IsName(text)
-            )
-            {
-                names.Add(text);
-            }
-
-            rest = rest with
-            {
-                Start = length < 0 ? JobReads.After(first.Key) : KeyRange.Prefix(first.Key[..(root + length + 1)]).End,
-            };
+            rest = rest with { Start = JobReads.PassQueue(first.Key, names) };
         }
 
         return (names, false);

@@ -33,9 +33,8 @@ internal sealed class QueueWatch(ILoomStore store, LoomJobs queue, QueueView vie
                 await Task.Delay(IdempotentRetry.Pause, stop).ConfigureAwait(false);
             }
         }
-#pragma warning disable CA1031 // The callers that wait for a job get it.
+        // The callers that wait for a job get it.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             failure = ExceptionDispatchInfo.Capture(exception);
             view.JobsChanged.TryAdvance();

@@ -145,9 +145,8 @@ internal sealed class SharedEntries(TransactionRunner run)
             int half = batch.Length / 2;
             await Task.WhenAll(SendAsync(batch[..half]), SendAsync(batch[half..])).ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // Each caller gets it.
+        // Each caller gets it.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             Array.ForEach(batch, one => one.TrySetException(exception));
         }

@@ -223,9 +223,8 @@ internal sealed class StepLoop(HandlerRun run, Task handler)
         {
             await handler.ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // The run throws it again.
+        // The run throws it again.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             run.Halt(null, exception);
 

@@ -155,9 +155,8 @@ internal sealed class StepWork(HandlerRun run)
         {
             run.HaltForMistake($"The {(call.Kind == JobStepKind.Child ? "payload" : "result")} of '{call.Name}' {why}");
         }
-#pragma warning disable CA1031 // It fails the job's attempt.
+        // It fails the job's attempt.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             run.HaltFor(exception);
         }
@@ -380,9 +379,8 @@ internal sealed class StepWork(HandlerRun run)
 }
 
 /// <summary>Ends the attempt of a step whose function has called <see cref="JobClaim.FailAsync"/>.</summary>
-#pragma warning disable CA1032, CA1064 // Loom alone throws and catches it.
+/// <remarks>Loom alone throws and catches it.</remarks>
 internal sealed class FailedByStepException(string error, bool retries) : Exception(error)
-#pragma warning restore CA1032, CA1064
 {
     public bool Retries => retries;
 }

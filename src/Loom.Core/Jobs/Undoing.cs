@@ -40,9 +40,8 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
             await CancelChildrenAsync().ConfigureAwait(false);
             run.Halt(await UndoAllAsync().ConfigureAwait(false));
         }
-#pragma warning disable CA1031 // The run throws it again.
+        // The run throws it again.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
             run.HaltFor(exception);
         }

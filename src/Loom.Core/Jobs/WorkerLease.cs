@@ -50,9 +50,8 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
                         : await ForClaimAsync(stop).ConfigureAwait(false);
                 await lost.WaitNextAsync(seen, stop).ConfigureAwait(false);
             }
-#pragma warning disable CA1031 // The next claim meets the same fault, and reports it.
+            // The next claim meets the same fault, and reports it.
             catch (Exception exception)
-#pragma warning restore CA1031
             {
                 bool passes = exception is LoomException { MayRetryIfIdempotent: true };
                 await Task.Delay(passes ? IdempotentRetry.Pause : IdempotentRetry.AfterRefusal, stop)

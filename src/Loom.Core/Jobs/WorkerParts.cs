@@ -40,11 +40,10 @@ internal sealed record WorkerParts(
         {
             await (Options.OnDead?.Invoke(job, token) ?? Task.CompletedTask).ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // Whatever the user's code throws must not end the worker.
+        // Whatever the user's code throws must not end the worker.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
-            Log.HookFailed(exception, nameof(Options.OnDead), id, Keys.Queue);
+            Log.JobHookFailed(exception, nameof(Options.OnDead), id, Keys.Queue);
         }
     }
 
@@ -68,11 +67,10 @@ internal sealed record WorkerParts(
                     : null;
             }
         }
-#pragma warning disable CA1031 // As above.
+        // As above.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
-            Log.HookFailed(exception, nameof(Options.RetryPolicy), job.Id, Keys.Queue);
+            Log.JobHookFailed(exception, nameof(Options.RetryPolicy), job.Id, Keys.Queue);
         }
 
         return Store.Time.GetUtcNow() + Options.DelayAfter(job.Attempts);

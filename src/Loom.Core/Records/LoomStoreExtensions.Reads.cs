@@ -16,8 +16,11 @@ public static partial class LoomStoreExtensions
 
     /// <summary>Reads this replica, now, with the revision of the value. Returns null if the key is missing.</summary>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>
-    public static LoomRecord<string, T>? GetRecord<T>(this ILoomLocalStore store, string key) =>
-        PlainRecords.GetRecord(store, key, ValuesOf<T>(store));
+    public static LoomRecord<string, T>? GetRecord<T>(this ILoomLocalStore store, string key)
+    {
+        T? value = PlainRecords.Get(store, key, ValuesOf<T>(store), out Revision revision);
+        return revision == default ? null : new LoomRecord<string, T>(key, value!, revision);
+    }
 
     /// <summary>Reads a value, linearizable. Returns the default of the type if the key is missing.</summary>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>

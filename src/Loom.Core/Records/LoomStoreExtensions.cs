@@ -34,7 +34,7 @@ public static partial class LoomStoreExtensions
         string key,
         T value,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.PutAsync(Writer.Of(store), key, ValuesOf<T>(store).Write(value), lease: 0, cancellationToken);
+    ) => store.PutAsync<T>(key, value, lease: 0, cancellationToken);
 
     /// <summary>Puts a value that is deleted when a lease ends (<see cref="ILoomStore.Leases"/>); returns its revision.</summary>
     /// <exception cref="LoomException">LeaseNotFound. RequestTooLarge.</exception>
@@ -44,7 +44,13 @@ public static partial class LoomStoreExtensions
         T value,
         long lease,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.PutAsync(Writer.Of(store), key, ValuesOf<T>(store).Write(value), lease, cancellationToken);
+    )
+    {
+        byte[] stored = ValuesOf<T>(store).Write(value);
+        byte[] bytes = KeyText.Bytes(key);
+        WriteOrder order = Writer.Of(store).Order;
+        return order.SendAsync(key, () => store.PutAsync(bytes, stored, lease, cancellationToken), cancellationToken);
+    }
 
     /// <summary>
     /// Puts a value that is deleted after a time; returns its revision. It lives at least so long from the call.

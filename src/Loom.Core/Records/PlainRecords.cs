@@ -39,12 +39,6 @@ internal static class PlainRecords
         return value;
     }
 
-    public static LoomRecord<string, T>? GetRecord<T>(ILoomLocalStore store, string key, ILoomSerializer<T> serializer)
-    {
-        T? value = Get(store, key, serializer, out Revision revision);
-        return revision == default ? null : new LoomRecord<string, T>(key, value!, revision);
-    }
-
     public static async ValueTask<T?> GetAsync<T>(
         ILoomStore store,
         string key,
@@ -67,18 +61,6 @@ internal static class PlainRecords
             ? new(key, serializer.Read(key, pair.Value), pair.ModRevision)
             : null;
 
-    public static ValueTask<Revision> PutAsync(
-        Writer writer,
-        string key,
-        byte[] value,
-        long lease,
-        CancellationToken ct
-    )
-    {
-        byte[] bytes = KeyText.Bytes(key);
-        return writer.Order.SendAsync(key, () => writer.PutAsync(bytes, value, lease, ct), ct);
-    }
-
     public static async ValueTask<Revision> PutAsync(
         Writer writer,
         string key,
@@ -94,7 +76,7 @@ internal static class PlainRecords
                 writer.Store,
                 "",
                 timeToLive,
-                id => WriteOrder.SendAsync(turn, key, () => writer.PutAsync(bytes, value, id, ct), ct),
+                id => WriteOrder.SendAsync(turn, key, () => writer.Keys.PutAsync(bytes, value, id, ct), ct),
                 ct
             )
             .ConfigureAwait(false);
@@ -110,7 +92,7 @@ internal static class PlainRecords
     public static async ValueTask<bool> DeleteAsync(Writer writer, ReadOnlyMemory<byte> key, CancellationToken ct)
     {
         Transaction delete = new([Exists(key)], [new DeleteOperation(KeyRange.Single(key))], []);
-        return (await writer.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded;
+        return (await writer.Keys.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded;
     }
 
     public static async ValueTask<T?> UpdateAsync<T>(
@@ -151,7 +133,7 @@ internal static class PlainRecords
         try
         {
             return (
-                await writer.Order.AddAsync(key, () => writer.TransactAsync(add, ct), ct).ConfigureAwait(false)
+                await writer.Order.AddAsync(key, () => writer.Keys.TransactAsync(add, ct), ct).ConfigureAwait(false)
             ).Sum;
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.UnreadableRecord)

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Loom.Store.Model;
 
 namespace Loom.Store.Records;
@@ -10,6 +11,7 @@ namespace Loom.Store.Records;
 /// A queue has one place among the writes of its key. It takes callers until another write takes a place behind it. Only
 /// callers with the same rights and the same fence share one.
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "Its source of tokens has no timer, and so holds nothing.")]
 internal sealed class UpdateQueue
 {
     // Of one transaction. One more update may bring 80 changes of indexes, and 128 operations are the default limit.

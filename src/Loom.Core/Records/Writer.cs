@@ -24,10 +24,4 @@ internal readonly record struct Writer(ILoomStore Store, ILoomKeys Keys)
             null => throw new ArgumentNullException(nameof(store)),
             _ => throw new ArgumentException("Pass an ILoomStore or a FencedStore.", nameof(store)),
         };
-
-    public ValueTask<Revision> PutAsync(byte[] key, ReadOnlyMemory<byte> value, long lease, CancellationToken ct) =>
-        Keys.PutAsync(key, value, lease, ct);
-
-    public ValueTask<TransactionResult> TransactAsync(Transaction transaction, CancellationToken ct) =>
-        Keys.TransactAsync(transaction, null, ct);
 }

@@ -35,9 +35,8 @@ internal sealed class WritesInFlight(Lock gate) : IThreadPoolWorkItem
                 {
                     result.SetResult(write());
                 }
-#pragma warning disable CA1031 // The caller of the write gets it.
+                // The caller of the write gets it.
                 catch (Exception exception)
-#pragma warning restore CA1031
                 {
                     result.SetException(exception);
                 }

@@ -23,11 +23,13 @@ internal sealed class SnapshotTests
             node.Channel
         ).Snapshot(new SnapshotRequest());
         List<ulong> remaining = [];
+        int? first = null;
         using MemoryStream archive = new();
         await foreach (SnapshotResponse response in call.ResponseStream.ReadAllAsync())
         {
             remaining.Add(response.RemainingBytes);
             Assert.That(response.Version, Is.EqualTo("3.5.0"));
+            first ??= response.Blob.Length;
             response.Blob.WriteTo(archive);
             Assert.That(response.Blob.Length, Is.LessThanOrEqualTo(80 * 1024));
         }
@@ -35,7 +37,7 @@ internal sealed class SnapshotTests
         Assert.That(remaining[^1], Is.Zero);
         Assert.That(remaining[..^1], Is.All.Positive);
         Assert.That(remaining, Is.Ordered.Descending);
-        Assert.That((double)remaining[0], Is.EqualTo(archive.Length).Within(5).Percent);
+        Assert.That((double)remaining[0], Is.EqualTo(archive.Length - first).Within(5).Percent);
         string file = Path.GetTempFileName();
         await File.WriteAllBytesAsync(file, archive.ToArray());
         Assert.That(LoomBackup.Verify(file).Keys, Is.EqualTo(40));

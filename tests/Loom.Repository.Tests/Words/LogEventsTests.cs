@@ -28,12 +28,13 @@ public sealed partial class LogEventsTests
     [Test]
     public void The_page_has_each_event_with_its_id_and_level()
     {
+        Match[] generated = [.. Sources.SelectMany(source => Generated().Matches(source.Text))];
         Dictionary<string, string> ids = Sources
             .SelectMany(source => Definition().Matches(source.Text))
+            .Concat(generated)
             .ToDictionary(match => match.Groups["name"].Value, match => match.Groups["id"].Value);
         IEnumerable<string> written =
-            from source in Sources
-            from call in Call().Matches(source.Text)
+            from call in Sources.SelectMany(source => Call().Matches(source.Text)).Concat(generated)
             where call.Groups["name"].Success
             select $"| {ids[call.Groups["name"].Value]} | {call.Groups["name"]} | {call.Groups["level"]} |";
         string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "reference", "logging.md"));
@@ -47,6 +48,9 @@ public sealed partial class LogEventsTests
 
     [GeneratedRegex(@"EventId (?<name>\w+) = new\(\s*(?<id>\d+),")]
     private static partial Regex Definition();
+
+    [GeneratedRegex(@"\[LoggerMessage\(\s*(?<id>\d+),\s*LogLevel\.(?<level>\w+),[\s\S]*?partial void (?<name>\w+)")]
+    private static partial Regex Generated();
 
     [GeneratedRegex(@"^\| \d+ \| \w+ \| \w+ \|", RegexOptions.Multiline)]
     private static partial Regex Row();

@@ -131,9 +131,7 @@ internal sealed class GatewayCall : IAsyncDisposable
             await run(inner);
         }
         // A call that was aborted may end with anything; that it ended without a status is what its caller sees.
-#pragma warning disable CA1031
         catch (Exception)
-#pragma warning restore CA1031
         {
             await lifetime.CancelAsync();
         }
