@@ -8,11 +8,21 @@ internal static class WrongDate
     public static Dictionary<string, string> By(string offset) =>
         new()
         {
-            ["LD_PRELOAD"] = Interop
-                .Run(Interop.Require("faketime", "faketime"), ["-m", "-f", offset, "printenv", "LD_PRELOAD"])
-                .Trim(),
+            ["LD_PRELOAD"] = Library(),
             ["FAKETIME"] = offset,
             ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
             ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
         };
+
+    /// <summary>A killed process leaves a semaphore under its id, and faketime fails when it gets that id. The next has another.</summary>
+    private static string Library()
+    {
+        string program = Interop.Require("faketime", "faketime");
+        return Enumerable
+            .Range(1, 5)
+            .Select(attempt =>
+                Interop.Run(program, ["-m", "-f", "+0", "printenv", "LD_PRELOAD"], mayFail: attempt < 5).Trim()
+            )
+            .First(output => output.EndsWith(".so.1", StringComparison.Ordinal));
+    }
 }

@@ -65,7 +65,7 @@ internal sealed class OtherFormatTests
     }
 
     [Test]
-    public async Task A_backup_is_refused_and_nothing_is_restored([Values(1, 3)] byte format)
+    public async Task A_backup_is_refused_and_nothing_is_restored([Values(2, 4)] byte format)
     {
         byte[] bytes = File.ReadAllBytes(Backup);
         bytes[4] = format;
@@ -85,7 +85,7 @@ internal sealed class OtherFormatTests
             Assert.That(run.Code, Is.Not.Zero);
             Assert.That(
                 run.Error,
-                Does.Contain($"has format {format} and this version of Loom reads only 2").And.Not.Contain("damaged")
+                Does.Contain($"has format {format} and this version of Loom reads only 3").And.Not.Contain("damaged")
             );
         }
 

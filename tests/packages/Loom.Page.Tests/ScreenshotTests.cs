@@ -33,7 +33,7 @@ internal sealed class ScreenshotTests : BrowserTest
         await Tab.SetViewportSizeAsync(1280, 900);
 
         await Expect(View.Locator(".map .place.bad")).ToHaveCountAsync(1);
-        await Expect(View.Locator("h1")).ToContainTextAsync("The loss of one more voter");
+        await Expect(View.Locator("h1")).ToContainTextAsync("No member in");
         await Task.Delay(TimeSpan.FromSeconds(8));
         await Tab.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Dark });
         await ShootAsync("page-lost-datacenter");
