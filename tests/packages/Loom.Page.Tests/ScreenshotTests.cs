@@ -24,8 +24,22 @@ internal sealed class ScreenshotTests : BrowserTest
             demo.Lines.FirstOrDefault(line => line.Contains("in a browser", StringComparison.Ordinal));
         await Wait.UntilAsync(() => Invitation() is not null, () => demo.Tail());
         string url = Regex.Match(Invitation()!, @"http\S+").Value;
+        Task charted = Task.Delay(TimeSpan.FromSeconds(38));
+
+        // Before the loss: after it there are five voters until the demo ends.
+        await Tab.SetViewportSizeAsync(1280, 720);
         await Tab.GotoAsync(url);
-        await Task.Delay(TimeSpan.FromSeconds(38));
+        await Link("Members").ClickAsync();
+        await Expect(Rows("Members", "down")).ToHaveCountAsync(0);
+        await Expect(Rows("Members", "voterup")).ToHaveCountAsync(2);
+        await Rows("Members", "voterup").First.Locator("button").ClickAsync();
+        await Button("Dry run").ClickAsync();
+        await Expect(Button("Apply")).ToBeVisibleAsync();
+        await ShootAsync("page-dry-run");
+
+        await Tab.SetViewportSizeAsync(1280, 900);
+        await Tab.GotoAsync(url);
+        await charted;
         await ShootAsync("page");
 
         await Tab.SetViewportSizeAsync(360, 1100);
@@ -57,14 +71,6 @@ internal sealed class ScreenshotTests : BrowserTest
         await Expect(Group("Changes")).ToBeVisibleAsync();
         await Tab.SetViewportSizeAsync(1280, 720);
         await ShootAsync("page-key");
-
-        await Link("Members").ClickAsync();
-        await Expect(Rows("Members", "down")).ToHaveCountAsync(0);
-        await Expect(Rows("Members", "voterup")).ToHaveCountAsync(2);
-        await Rows("Members", "voterup").First.Locator("button").ClickAsync();
-        await Button("Dry run").ClickAsync();
-        await Expect(Button("Apply")).ToBeVisibleAsync();
-        await ShootAsync("page-dry-run");
 
         // The demo then stops its members and deletes their directories.
         await demo.TerminateAsync();
