@@ -29,7 +29,7 @@ internal sealed class GenerationOwner(FairLock writer, StateGeneration generatio
         new VersionPages(generation.Index, trimmed, revision, PageVersions, Keep).WalkAll();
         return found;
 
-        bool Keep(ReadOnlySpan<byte> key, RecordKey at)
+        bool Keep(ReadOnlySpan<byte> key, RecordKey at, bool _)
         {
             if (records.Contains(at))
             {

@@ -36,7 +36,7 @@ internal static class HistoryHash
         counted.Sort();
         return Hash(records, CollectionsMarshal.AsSpan(counted), cancellationToken);
 
-        bool Sort(ReadOnlySpan<byte> key, RecordKey at)
+        bool Sort(ReadOnlySpan<byte> key, RecordKey at, bool _)
         {
             if (at.Main > compactRevision)
             {

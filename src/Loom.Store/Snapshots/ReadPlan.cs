@@ -21,7 +21,7 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
 
     private readonly Dictionary<long, Block> gathered = [];
     private readonly List<PlannedRecord> walked = [];
-    private Walk walk = new();
+    private VersionPages? pages;
     private Block[]? blocks;
 
     /// <summary>Steps that are done.</summary>
@@ -35,15 +35,11 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
     public void Step()
     {
         walked.Clear();
-        walk.Found = walked;
-        generation.Index.VisitVersions(
-            walk.LastKey,
-            walk.Last,
-            state.CompactRevision,
-            state.Revision,
-            ref walk,
-            state.Import?.NextSub - 1 ?? int.MaxValue
-        );
+        pages ??= new(generation.Index, state.CompactRevision, state.Revision, StepVersions, Keep)
+        {
+            LastSub = state.Import?.NextSub - 1 ?? int.MaxValue,
+        };
+        bool isMore = pages.Next();
 
         // After the walk: without other work between them, the cache misses of these look-ups overlap.
         foreach (ref PlannedRecord record in CollectionsMarshal.AsSpan(walked))
@@ -55,7 +51,7 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
         }
 
         Steps++;
-        blocks = walked.Count < StepVersions ? [.. gathered.Values.OrderBy(block => block.Start)] : null;
+        blocks = isMore ? null : [.. gathered.Values.OrderBy(block => block.Start)];
     }
 
     /// <summary>The records of a block. Each lies at <paramref name="start"/> plus its offset.</summary>
@@ -73,6 +69,12 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
         return records;
     }
 
+    private bool Keep(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
+    {
+        walked.Add(new(at, isNewest));
+        return true;
+    }
+
     private sealed class Block(long start)
     {
         public long Start => start;
@@ -80,26 +82,6 @@ internal sealed class ReadPlan(StateGeneration generation, MachineState state)
         public List<PlannedRecord> Records { get; } = [];
 
         public bool IsSorted { get; set; }
-    }
-
-    private struct Walk() : IVersionVisitor
-    {
-        public List<PlannedRecord> Found { get; set; } = [];
-
-        public byte[] LastKey { get; private set; } = [];
-
-        public RecordKey Last { get; private set; } = RecordKey.BeforeAll;
-
-        public bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool isNewest)
-        {
-            Found.Add(new(at, isNewest));
-            if (Found.Count == StepVersions)
-            {
-                (LastKey, Last) = (key.ToArray(), at);
-            }
-
-            return Found.Count < StepVersions;
-        }
     }
 }
 

@@ -337,7 +337,7 @@ internal static class WatchHistory
     {
         return new(index, compacted, upTo, IndexBudget, Visit) { Start = range.Start };
 
-        bool Visit(ReadOnlySpan<byte> key, RecordKey at)
+        bool Visit(ReadOnlySpan<byte> key, RecordKey at, bool _)
         {
             // The walk begins at the range's first key: outside of the range it has left it.
             bool isInside = range.Contains(key);
