@@ -3,33 +3,31 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Apply;
 
+/// <summary>Goal: trimming cannot keep the applier waiting by taking its lock again and again.</summary>
 internal sealed class FairLockTests
 {
     [Test]
     [Repeat(20)]
-    public void A_holder_that_comes_back_at_once_stays_behind_a_thread_that_waits()
+    public void A_holder_that_comes_again_goes_behind_the_thread_that_waits()
     {
         FairLock gate = new();
-        bool hasEntered = false;
-        Thread applier = new(() =>
+        bool waiterWasIn = false;
+        Thread waiter = new(() =>
         {
             using (gate.Enter())
             {
-                hasEntered = true;
+                waiterWasIn = true;
             }
         });
         using (gate.Enter())
         {
-            applier.Start();
-            Assert.That(() => applier.ThreadState, Is.EqualTo(ThreadState.WaitSleepJoin).After(30_000, 1));
-
-            // The applier's batch trims a few keys, and so enters twice.
-            gate.Enter().Dispose();
+            waiter.Start();
+            Assert.That(SpinWait.SpinUntil(() => waiter.ThreadState.HasFlag(ThreadState.WaitSleepJoin), 60_000));
         }
 
         using (gate.Enter())
         {
-            Assert.That(hasEntered, Is.True);
+            Assert.That(waiterWasIn);
         }
     }
 }

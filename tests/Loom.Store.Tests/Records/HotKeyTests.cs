@@ -201,6 +201,30 @@ internal sealed class HotKeyTests
     }
 
     [Test]
+    public async Task A_function_that_reads_too_many_keys_and_throws_fails_only_its_caller()
+    {
+        Hold();
+        Task first = Increment();
+        Task<int> plain = Increment();
+        Task greedy = store
+            .UpdateAsync<int>("n", _ =>
+            {
+                for (int i = 0; i <= 10_000; i++)
+                {
+                    store.Get($"k{i}");
+                }
+
+                throw new FormatException();
+            })
+            .AsTask();
+        held.SetResult();
+
+        await first;
+        Assert.That(await plain, Is.EqualTo(2));
+        Assert.That(async () => await greedy, Throws.Exception);
+    }
+
+    [Test]
     public async Task A_value_that_is_too_large_fails_only_its_caller()
     {
         Hold();

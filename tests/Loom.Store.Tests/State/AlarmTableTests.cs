@@ -129,10 +129,10 @@ internal sealed class AlarmTableTests
         const string First = "0400000000000000" + "3C00000000000000" + "0900000000000000" + "0200";
         const string Second = "0500000000000000" + "3C00000000000000" + "0900000000000000" + "0100";
         const string Import = "0100000000000000" + "0200000000000000" + "03000000";
-        string nobody = Convert.ToHexString(AuthState.Initial.Encode());
+        string noUsers = Convert.ToHexString(AuthState.Initial.Encode());
         Assert.That(
             Convert.ToHexString(state.Encode()),
-            Is.EqualTo(Header + "010000" + "02" + "02000000" + Owners + First + Second + nobody + Import)
+            Is.EqualTo(Header + "010000" + "02" + "02000000" + Owners + First + Second + noUsers + Import)
         );
         Assert.That(MachineState.Decode(state.Encode()).Import, Is.EqualTo(state.Import));
     }
