@@ -70,6 +70,7 @@ internal sealed class Simulation
         }
 
         cluster.Leases.Start();
+        cluster.Additions.Start();
         cluster.Observers.Start();
         cluster.Scheduler.After(3 * swarm.ElectionTimeout, cluster.Nemesis.Start);
         cluster.Scheduler.After(3 * swarm.ElectionTimeout, cluster.Changes.Start);
@@ -437,7 +438,8 @@ internal sealed class Simulation
 
         SimMember witness = readers[0];
         List<RevisionRecord> revisions = Revisions(witness);
-        RevisionChecker.Check(cluster.History.Operations, revisions, cluster.ApplyLog.Leases.Revisions);
+        HashSet<long> others = [.. cluster.ApplyLog.Leases.Revisions, .. cluster.ApplyLog.Sums.Revisions];
+        RevisionChecker.Check(cluster.History.Operations, revisions, others);
         foreach (SimMember member in readers)
         {
             member.Process.Machine.FinishWatches();
@@ -483,6 +485,7 @@ internal sealed class Simulation
             cluster.ApplyLog.Leases.Ended,
             cluster.ApplyLog.Leases.TooEarly
         );
+        cluster.Coverage.Additions = cluster.ApplyLog.Sums.Revisions.Count;
         cluster.Coverage.Observers.FencedWrites = cluster.ApplyLog.Leases.Fenced;
         return new()
         {

@@ -43,6 +43,10 @@ internal sealed class RecordReclaim
     private const int BusyBytesPerSecond = 192 << 20;
     private const double Much = 0.55;
     private const double MaxPauseSeconds = 0.1;
+
+    // Beside writes, a step and its pause together last so many times the step. The processor is the writers' meanwhile.
+    private const int StretchBesideWrites = 8;
+    private const int PollMilliseconds = 5;
     private const int SpaceRetryMilliseconds = 100;
 
     private readonly FasterKV<StoredKey, SpanByte> store;
@@ -178,7 +182,8 @@ internal sealed class RecordReclaim
     private void Step(IRecordOwner whose)
     {
         long started = Stopwatch.GetTimestamp();
-        long from = addresses.Begin,
+        long tail = store.Log.TailAddress,
+            from = addresses.Begin,
             until = NextPage();
         BeforePage?.Invoke(from);
         if (!IsPassing)
@@ -202,7 +207,9 @@ internal sealed class RecordReclaim
             tombstonesBelow = passTrimmed;
         }
 
-        Pause(whose, moved, Stopwatch.GetElapsedTime(started));
+        TimeSpan took = Stopwatch.GetElapsedTime(started);
+        Pause(whose, moved, took);
+        YieldToWrites(tail + moved, started, Math.Min(took.TotalSeconds * StretchBesideWrites, MaxPauseSeconds));
     }
 
     /// <summary>Appends what is needed of a page again. Returns how many bytes that was.</summary>
@@ -326,6 +333,22 @@ internal sealed class RecordReclaim
         double disk = ((double)moved / (isMuch ? BusyBytesPerSecond : CalmBytesPerSecond)) - took.TotalSeconds;
         double processor = took.TotalSeconds * (isMuch ? 0.25 : 1);
         Thread.Sleep(TimeSpan.FromSeconds(Math.Clamp(Math.Max(disk, processor), 0, MaxPauseSeconds)));
+    }
+
+    /// <summary>
+    /// After a large compaction most is garbage, but nothing is urgent. So a step waits longer if there are writes. It
+    /// stops waiting when they have filled a quarter of a page: they must not outrun it.
+    /// </summary>
+    private void YieldToWrites(long tailWithoutWrites, long started, double seconds)
+    {
+        while (
+            store.Log.TailAddress - tailWithoutWrites is > 0 and var written
+            && written < device.PageBytes / 4
+            && Stopwatch.GetElapsedTime(started).TotalSeconds < seconds
+        )
+        {
+            Thread.Sleep(PollMilliseconds);
+        }
     }
 
     private readonly record struct Moving(RecordKey Key, long Address, ReadOnlyMemory<byte> Stored);

@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using Loom.Raft;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
+using Loom.Store.Commands;
 
 namespace Loom.Simulation.Checkers;
 
@@ -21,6 +22,9 @@ internal sealed class ApplyLog
 
     /// <summary>What leases did.</summary>
     public LeaseChecker Leases { get; } = new();
+
+    /// <summary>What additions did.</summary>
+    public SumChecker Sums { get; } = new();
 
     /// <summary>A payload that no other operation has, on its way to a member.</summary>
     public void Sent(byte[] payload, ClientOperation operation)
@@ -53,7 +57,12 @@ internal sealed class ApplyLog
         }
 
         byIndex[(entry.Index, entry.Part)] = (payload, result.Hash, result.Outcome, member);
-        Leases.Applied(entry, result.Outcome);
+        if (Decode(entry) is { } command)
+        {
+            Leases.Applied(entry, command, result.Outcome);
+            Sums.Applied(command, result.Outcome);
+        }
+
         if (byPayload.TryGetValue(payload, out ClientOperation? operation))
         {
             if (!indexOf.TryAdd(operation.Id, entry.Index))
@@ -86,6 +95,18 @@ internal sealed class ApplyLog
         )
         {
             throw new SimulationFailure("acknowledged-lost", $"acknowledged, but no machine was given it: {operation}");
+        }
+    }
+
+    private static Command? Decode(CommittedEntry entry)
+    {
+        try
+        {
+            return CommandReader.Decode(entry.Payload);
+        }
+        catch (CommandFormatException)
+        {
+            return null;
         }
     }
 }

@@ -31,18 +31,8 @@ internal sealed class LeaseChecker
     public long Fenced { get; private set; }
 
     /// <summary>An entry is applied for the first time, in the order of the log.</summary>
-    public void Applied(CommittedEntry entry, in Outcome outcome)
+    public void Applied(CommittedEntry entry, Command command, in Outcome outcome)
     {
-        Command? command;
-        try
-        {
-            command = CommandReader.Decode(entry.Payload);
-        }
-        catch (CommandFormatException)
-        {
-            return;
-        }
-
         Outcome? expected = command switch
         {
             LeaseGrantCommand grant => Grant(grant, entry.ClusterTime),

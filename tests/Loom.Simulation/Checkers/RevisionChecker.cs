@@ -15,7 +15,7 @@ internal static class RevisionChecker
     /// <param name="operations">The calls; open ones count as unknown.</param>
     /// <param name="revisions">All revisions, from 2 on, as the replicas hold them after convergence.</param>
     /// <param name="others">Revisions that no operation made, and that touch no key of theirs
-    /// (<c>LeaseChecker</c>).</param>
+    /// (<c>LeaseChecker</c>, <c>SumChecker</c>).</param>
     public static void Check(
         IReadOnlyList<ClientOperation> operations,
         IReadOnlyList<RevisionRecord> revisions,

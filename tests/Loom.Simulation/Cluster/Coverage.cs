@@ -88,6 +88,8 @@ internal sealed class Coverage
     /// <summary>Writes that joined the entry of another.</summary>
     public long SharedWrites { get; set; }
 
+    public long Additions { get; set; }
+
     /// <summary>
     /// Leases that ended by time, and those that outlived a command to expire them.
     /// </summary>
@@ -160,6 +162,7 @@ internal sealed class Coverage
         Repaired += other.Repaired;
         Stubs += other.Stubs;
         SharedWrites += other.SharedWrites;
+        Additions += other.Additions;
         FalseSuspicions += other.FalseSuspicions;
         DataPauses += other.DataPauses;
         DataPausesReplaced += other.DataPausesReplaced;

@@ -58,6 +58,7 @@ internal sealed class SimCluster
         Checker.Membership = new MembershipChecker(Initial);
         Checker.Datacenters = new DatacenterChecker(Initial);
         Leases = new LeaseTraffic(this, random.Split("leases"));
+        Additions = new AdditionTraffic(this, random.Split("additions"));
         ReadLeases = new ReadLeaseUse(this);
         ReadLeaseFaults = new ReadLeaseFaults(this);
         Nemesis = new Nemesis(this, random.Split("nemesis"));
@@ -100,6 +101,8 @@ internal sealed class SimCluster
     public IReadOnlyList<SimClient> Clients { get; }
 
     public LeaseTraffic Leases { get; }
+
+    public AdditionTraffic Additions { get; }
 
     public ReadLeaseUse ReadLeases { get; }
 

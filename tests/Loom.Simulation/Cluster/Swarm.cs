@@ -36,13 +36,16 @@ internal sealed record Swarm
     /// <summary>From this seed on, two thirds of the seeds have a wrong failure detector. All else is as in the seeds before.</summary>
     public const ulong FirstWithWrongDetectors = 5_000_000;
 
-    /// <summary>From this seed on, writes share entries (P7). Three seeds in ten have observers again.</summary>
+    /// <summary>From this seed on, writes share entries (P7), and odd seeds add to a counter. Three in ten have observers again.</summary>
     public const ulong FirstWithSharedEntries = 6_000_000;
 
     public DetectorKind Detector { get; init; }
 
     /// <summary>How long a write waits for others to join it, ns. 0: no write shares its entry.</summary>
     public long WritesWait { get; init; }
+
+    /// <summary>Mean time between two additions to the counter (X4), ns. 0: there are none.</summary>
+    public long AddEvery { get; init; }
 
     public required IReadOnlyList<Place> Places { get; init; }
 
@@ -230,6 +233,7 @@ internal sealed record Swarm
         {
             long wait = random.Split("shared entries").Between(1, 4) * swarm.ThinkTime;
             swarm = swarm with { WritesWait = Math.Min(wait, swarm.Heartbeat), Clients = swarm.Clients + 4 };
+            swarm = swarm with { AddEvery = seed % 2 == 1 ? 2 * swarm.Heartbeat : 0 };
         }
 
         if (seed >= FirstWithDamagedRecords && (seed < FirstWithSharedEntries || seed % 10 is not (3 or 6 or 9)))

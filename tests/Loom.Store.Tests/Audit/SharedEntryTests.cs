@@ -1,3 +1,5 @@
+using Loom.Raft;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Audit;
@@ -54,6 +56,21 @@ internal sealed class SharedEntryTests : AuditFixture
 
         await using LoomStore again = await OpenAsync();
         Assert.That((await ReadAsync(again)).Select(Whole), Is.EqualTo(lines));
+    }
+
+    // Else a start would replay up to 64 times the writes that SnapshotCount allows.
+    [Test]
+    public async Task The_pace_of_checkpoints_counts_writes_and_not_entries()
+    {
+        await using LoomStore store = await OpenAsync(checkpointAfter: Writes / 2);
+        await PutAsync(store, "first");
+        long before = store.Status.Raft.CheckpointIndex;
+        await Task.WhenAll(Enumerable.Range(0, Writes).Select(i => store.PutAsync(Bytes($"k{i}"), default).AsTask()));
+        await PutAsync(store, "last");
+
+        await Wait.UntilAsync(() => store.Status.Raft.CheckpointIndex > before);
+        RaftNodeStatus status = store.Status.Raft;
+        Assert.That(status.CheckpointIndex, Is.LessThan(status.AppliedIndex), "one by age would hold the last put");
     }
 
     [Test]

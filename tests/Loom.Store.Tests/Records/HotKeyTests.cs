@@ -276,6 +276,32 @@ internal sealed class HotKeyTests
     }
 
     [Test]
+    public async Task The_timeout_of_one_caller_does_not_fail_a_caller_that_has_time_left()
+    {
+        LoomMap<string, int> hasty = new(store, "m", new LoomMapOptions { Timeout = TimeSpan.FromMilliseconds(200) }),
+            patient = new(store, "m");
+        byte[] rival = [];
+        node.Applied = payload => rival = payload.ToArray();
+        await patient.PutAsync("n", 0);
+        node.Applied = null;
+
+        // Another process writes the key before each commit, until the hasty caller has given up.
+        Task? first = null;
+        Func<Task> compete = null!;
+        node.Delay = compete = async () =>
+        {
+            node.Delay = null;
+            await (first is { IsCompleted: true } ? Task.CompletedTask : node.ProposeAsync(rival).AsTask());
+            node.Delay = compete;
+        };
+        first = hasty.UpdateAsync("n", n => n + 1000).AsTask();
+        Task<int> second = patient.UpdateAsync("n", n => n + 1).AsTask();
+
+        Assert.That(async () => await first, Refused(LoomErrorCode.Conflict));
+        Assert.That(await second, Is.EqualTo(1));
+    }
+
+    [Test]
     public async Task An_update_under_a_lost_fence_does_not_ride_with_those_of_the_store()
     {
         await store.PutAsync("claim", 1);
