@@ -19,7 +19,8 @@ namespace Loom.Store;
 /// </summary>
 /// <remarks>
 /// A write is applied once, also when the client repeats it at another server. Writes of one key keep the order of
-/// their calls. Each read sees all that the client has written or read before, also a local one.
+/// their calls. But await a commit before you write its keys again, and an update or a put with a time to live before you
+/// write bytes there. Each read sees all that the client has written or read before, also a local one.
 /// The client follows its cluster through a restore. Its watches, locks and running calls then end with NewEpoch.
 /// A call fails with NoQuorum if no server is reached within <see cref="LoomClientOptions.RequestTimeout"/>.
 /// The calls of an operator are on a replica (<c>ILoomReplica</c>), and in the command <c>loom</c>.

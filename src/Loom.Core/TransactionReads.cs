@@ -42,6 +42,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     /// <summary>A read found its revision compacted. The run does not count, even if the function caught the error.</summary>
     public bool IsCompacted { get; private set; }
 
+    /// <summary>A read has failed because the store cannot serve now. The next one would fail as well.</summary>
+    public LoomException? Outage { get; private set; }
+
     /// <summary>A plain write was refused. The commit fails too, because the function may not have awaited that write.</summary>
     public bool TriedToWrite { get; set; }
 
@@ -368,6 +371,11 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         catch (LoomException exception) when (exception.Code == LoomErrorCode.Compacted)
         {
             IsCompacted = true;
+            throw;
+        }
+        catch (LoomException exception) when (exception.IsTransient)
+        {
+            Outage = exception;
             throw;
         }
     }

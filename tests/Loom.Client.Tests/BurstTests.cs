@@ -5,10 +5,46 @@ using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests;
 
-/// <summary>Goal: no asynchronous call of a client blocks a thread, and none makes more round trips than it needs.</summary>
+/// <summary>Goal: no asynchronous call of a client blocks a thread, makes more round trips than it needs, or waits too long.</summary>
 internal sealed class BurstTests
 {
     private readonly string name = Guid.NewGuid().ToString("N");
+
+    // One after the other, their timeouts would take 500 s.
+    [Test]
+    public async Task In_an_outage_the_calls_of_one_key_time_out_together([Values] bool adds)
+    {
+        await using LoomClient client = new(
+            new() { Endpoints = [$"127.0.0.1:{FreePorts.Take()}"], RequestTimeout = TimeSpan.FromMilliseconds(250) }
+        );
+        Task Call(int number) =>
+            !adds ? client.UpdateAsync<int>("n", n => n + 1).AsTask()
+            : number % 2 == 0 ? client.AddAsync("n", 1).AsTask()
+            : client.PutAsync("n", 1).AsTask();
+        Task[] calls = [.. Enumerable.Range(0, 2000).Select(Call)];
+
+        await Task.WhenAll(calls).WaitAsync(Wait.Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Assert.That(
+            calls.Select(call => call.Exception?.InnerException),
+            Has.All.Matches<Exception?>(error =>
+                error is LoomException { IsTransient: true, Outcome: WriteOutcome.NotApplied }
+            )
+        );
+    }
+
+    [Test]
+    public async Task A_delete_of_bytes_passes_no_put_that_follows_an_addition()
+    {
+        await using LoomClient client = SharedCluster.Follower.Connect();
+        string key = $"{Guid.NewGuid():N}";
+
+        await Task.WhenAll(
+            client.AddAsync(key, 1).AsTask(),
+            client.PutAsync(key, 5).AsTask(),
+            client.DeleteAsync(KeyRange.Single(key)).AsTask()
+        );
+        Assert.That(await client.GetAsync(key), Is.Null);
+    }
 
     [Test]
     [Category(Tier.Slow)]

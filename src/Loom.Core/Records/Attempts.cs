@@ -37,19 +37,8 @@ internal sealed class Attempts(ILoomStore store, TimeSpan timeout, CancellationT
         return waited;
     }
 
-    /// <summary>Waits for the earlier writes of a key.</summary>
-    /// <exception cref="LoomException">Overloaded: the timeout has run out.</exception>
-    public async ValueTask FollowAsync(string key, Task earlier)
-    {
-        try
-        {
-            await earlier.WaitAsync(Left, ct).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            throw TypedErrors.NoTurn(key);
-        }
-    }
+    /// <inheritdoc cref="WriteOrder.FollowAsync"/>
+    public ValueTask FollowAsync(string key, Task earlier) => WriteOrder.FollowAsync(earlier, key, Left, ct);
 
     public async ValueTask RefreshAsync()
     {

@@ -70,13 +70,14 @@ internal static class PlainRecords
     )
     {
         byte[] bytes = KeyText.Bytes(key);
-        using KeyOrder.Turn turn = writer.Order.Join(key);
+        WriteOrder order = writer.Order;
+        using KeyOrder.Turn turn = order.Join(key);
         return await SharedLeases
             .WriteAsync(
                 writer.Store,
                 "",
                 timeToLive,
-                id => WriteOrder.SendAsync(turn, key, () => writer.Keys.PutAsync(bytes, value, id, ct), ct),
+                id => order.SendAsync(turn, key, () => writer.Keys.PutAsync(bytes, value, id, ct), ct),
                 ct
             )
             .ConfigureAwait(false);
@@ -132,9 +133,12 @@ internal static class PlainRecords
         );
         try
         {
-            return (
-                await writer.Order.AddAsync(key, () => writer.Keys.TransactAsync(add, ct), ct).ConfigureAwait(false)
-            ).Sum;
+            // A client keeps the order of what it is handed. So later writes need not wait here for the response.
+            ValueTask<TransactionResult> added =
+                writer.Store is ILoomLocalStore
+                    ? writer.Order.AddAsync(key, SendAsync, ct)
+                    : writer.Order.SendOnceAsync(key, SendAsync, ct);
+            return (await added.ConfigureAwait(false)).Sum;
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.UnreadableRecord)
         {
@@ -144,6 +148,8 @@ internal static class PlainRecords
         {
             throw TypedErrors.Overflow(key, amount);
         }
+
+        ValueTask<TransactionResult> SendAsync() => writer.Keys.TransactAsync(add, ct);
     }
 
     private sealed class Buffers

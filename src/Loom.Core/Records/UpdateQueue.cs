@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.ExceptionServices;
 using Loom.Store.Model;
 
 namespace Loom.Store.Records;
@@ -34,6 +35,9 @@ internal sealed class UpdateQueue
 
     // So many of the next updates each get a transaction of their own.
     private int alone;
+
+    // The last run was given up, because one of its callers had left.
+    private bool wasLeft;
 
     private UpdateQueue(OpenQueues open, (string, FencedStore?) name, KeyOrder.Turn turn) =>
         (this.open, this.name, this.turn) = (open, name, turn);
@@ -173,17 +177,29 @@ internal sealed class UpdateQueue
     private async ValueTask BuildAsync(TransactionBuilder t, List<WaitingUpdate> run)
     {
         run.Clear();
-        foreach (WaitingUpdate one in Take())
+        WaitingUpdate[] some = Take();
+        foreach (WaitingUpdate one in some.Where(static one => !one.HasEnded))
         {
             run.Add(one);
             await one.InContextAsync(() => one.AddToAsync(t)).ConfigureAwait(false);
+            if (t.Reads.Outage is { } outage)
+            {
+                // Each further caller would wait as long for the same read. So it fails the run, and all callers with it.
+                run.Clear();
+                run.AddRange(some);
+                run.ForEach(static other => other.Error = null);
+                ExceptionDispatchInfo.Throw(outage);
+            }
+
             if (t.Reads.Writes.Count > MaxWrites || t.Reads.Set.Count > MaxReads || t.Reads.IsCompacted)
             {
                 break;
             }
         }
 
-        if (run.TrueForAll(static one => one.Error is not null) || run.Exists(static one => one.HasEnded))
+        // Only once in a row. After a stall the oldest caller is always about to leave, so no run would ever be sent.
+        wasLeft = !wasLeft && run.Exists(static one => one.HasEnded);
+        if (wasLeft || run.TrueForAll(static one => one.Error is not null || one.HasEnded))
         {
             throw new NothingToSendException();
         }
@@ -201,6 +217,7 @@ internal sealed class UpdateQueue
         {
             // It may be the fault of one of them, or of their number.
             alone = run.Count + 1;
+            return;
         }
         else
         {
@@ -209,6 +226,14 @@ internal sealed class UpdateQueue
             bool isTimeout =
                 refusal == LoomErrorCode.Conflict && (first.IsSpent || writers.Exists(static one => one.IsSpent));
             writers.FindAll(one => !isTimeout || one.IsSpent).ForEach(one => one.End(error));
+        }
+
+        // The next commit may fail as well. Nothing was applied for a caller that still waits.
+        lock (open.Gate)
+        {
+            waiting
+                .FindAll(static one => !one.HasEnded && one.IsSpent)
+                .ForEach(one => one.End(TypedErrors.NoTurn(name.Key)));
         }
     }
 

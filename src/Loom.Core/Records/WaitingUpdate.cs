@@ -22,7 +22,7 @@ internal sealed class WaitingUpdate(CommitLoop loop, Func<Reader, ValueTask<Oper
     public bool IsSpent => Left == TimeSpan.Zero;
 
     /// <summary>What its last run has thrown.</summary>
-    public Exception? Error { get; private set; }
+    public Exception? Error { get; set; }
 
     /// <summary>Only the first end counts.</summary>
     public void End(Exception? error) => _ = error is null ? ended.TrySetResult() : ended.TrySetException(error);

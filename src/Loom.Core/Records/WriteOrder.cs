@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using Loom.Store.Model;
 
 namespace Loom.Store.Records;
@@ -6,7 +7,7 @@ namespace Loom.Store.Records;
 /// <summary>
 /// Sends the typed writes of one process to a key in the order of their calls. A write that first needs a lease takes
 /// a turn, and later writes of its key wait until it is sent. A write that reads first keeps its turn until it
-/// has ended, because it may be sent again. The timeouts of the earlier writes bound each wait.
+/// has ended, because it may be sent again.
 /// </summary>
 internal sealed class WriteOrder
 {
@@ -14,11 +15,28 @@ internal sealed class WriteOrder
 
     private readonly KeyOrder order = new();
 
+    /// <summary>How long a write waits for the earlier ones. Their own timeouts would add up.</summary>
+    public TimeSpan Timeout { get; init; } = Attempts.DefaultTimeout;
+
     public static WriteOrder Of(ILoomStore store) => OfReplicas.GetValue(store.Shared(), static _ => new WriteOrder());
+
+    /// <summary>Waits for the earlier writes of a key.</summary>
+    /// <exception cref="LoomException">Overloaded: the timeout has run out.</exception>
+    public static async ValueTask FollowAsync(Task earlier, string key, TimeSpan timeout, CancellationToken ct)
+    {
+        try
+        {
+            await earlier.WaitAsync(timeout, ct).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw TypedErrors.NoTurn(key);
+        }
+    }
 
     /// <summary>Starts a write in its turn. It may be called again after a refusal.</summary>
     /// <exception cref="LoomException">Conflict: a second try would land behind a later write of the key.</exception>
-    public static async ValueTask<T> SendAsync<T>(
+    public async ValueTask<T> SendAsync<T>(
         KeyOrder.Turn turn,
         string key,
         Func<ValueTask<T>> write,
@@ -30,7 +48,7 @@ internal sealed class WriteOrder
             throw TypedErrors.Overtaken(key);
         }
 
-        await turn.Earlier.WaitAsync(ct).ConfigureAwait(false);
+        await FollowAsync(turn.Earlier, key, Timeout, ct).ConfigureAwait(false);
         Task<T> started = write().AsTask();
         turn.Pass();
         return await started.ConfigureAwait(false);
@@ -47,7 +65,7 @@ internal sealed class WriteOrder
     public async ValueTask<T> AddAsync<T>(string key, Func<ValueTask<T>> add, CancellationToken ct)
     {
         using KeyOrder.Turn turn = Join(key, adds: true);
-        await turn.Earlier.WaitAsync(ct).ConfigureAwait(false);
+        await FollowAsync(turn.Earlier, key, Timeout, ct).ConfigureAwait(false);
         return await add().ConfigureAwait(false);
     }
 
@@ -57,7 +75,8 @@ internal sealed class WriteOrder
         if (order.HasKeys && written.Exists(own => !own.IsSingle || order.CountOf(own) > 0))
         {
             using KeyOrder.Turn turn = order.Join(written);
-            await turn.Earlier.WaitAsync(ct).ConfigureAwait(false);
+            string key = Encoding.UTF8.GetString(written[0].Start.Span);
+            await FollowAsync(turn.Earlier, key, Timeout, ct).ConfigureAwait(false);
             turn.Pass();
         }
     }
@@ -72,7 +91,8 @@ internal sealed class WriteOrder
             : throw TypedErrors.QueueFull(key, KeyedLock.MaxCallers);
     }
 
-    private async ValueTask<T> SendOnceAsync<T>(string key, Func<ValueTask<T>> write, CancellationToken ct)
+    /// <summary>Starts a write in a turn of its own. So a later update reads the key only after its end.</summary>
+    public async ValueTask<T> SendOnceAsync<T>(string key, Func<ValueTask<T>> write, CancellationToken ct)
     {
         using KeyOrder.Turn turn = Join(key);
         return await SendAsync(turn, key, write, ct).ConfigureAwait(false);

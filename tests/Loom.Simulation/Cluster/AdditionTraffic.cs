@@ -1,4 +1,3 @@
-using Loom.Raft.Proposals;
 using Loom.Simulation.Engine;
 using Loom.Store;
 using Loom.Store.Commands;

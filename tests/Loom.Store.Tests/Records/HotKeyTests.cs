@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Apply;
+using Loom.Store.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Conditions;
@@ -137,6 +138,63 @@ internal sealed class HotKeyTests
         await first;
         Assert.That(async () => await left, Throws.InstanceOf<OperationCanceledException>());
         Assert.That((await last, store.Get<int>("n")), Is.EqualTo((2, 2)));
+    }
+
+    // After a stall, the oldest caller is always about to time out. No run would ever be sent.
+    [Test]
+    public async Task Callers_that_leave_one_after_the_other_do_not_keep_the_rest_from_committing()
+    {
+        CancellationTokenSource[] leaving = [.. Enumerable.Range(0, 50).Select(_ => new CancellationTokenSource())];
+        int runs = 0;
+        Hold();
+        Task[] others = [Increment(), .. leaving.Select(source => Increment(source.Token))];
+        Task<int> patient = store
+            .UpdateAsync<int>("n", n =>
+            {
+                leaving.ElementAtOrDefault(runs++)?.Cancel();
+                return n + 1;
+            })
+            .AsTask();
+        held.SetResult();
+
+        Assert.That((await patient, runs), Is.EqualTo((51, 2)), "only the first one that left is left out");
+        await Task.WhenAll(others).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [Test]
+    public async Task A_caller_whose_function_throws_does_not_outwait_its_timeout_while_the_commits_of_others_fail()
+    {
+        LoomMap<string, int> hasty = new(store, "m", new LoomMapOptions { Timeout = TimeSpan.FromTicks(1) }),
+            patient = new(store, "m");
+        Hold();
+        Task first = patient.UpdateAsync("n", n => n + 1).AsTask(),
+            thrower = hasty.UpdateAsync("n", _ => throw new FormatException()).AsTask(),
+            last = patient.UpdateAsync("n", n => n + 1).AsTask();
+        node.Fault = isWrite => isWrite ? new RaftException(RaftErrorCode.NoQuorum, "", WriteOutcome.NotApplied) : null;
+        held.SetResult();
+
+        await Assert.ThatAsync(() => first, Refused(LoomErrorCode.NoQuorum));
+        await Assert.ThatAsync(() => thrower, Refused(LoomErrorCode.Overloaded));
+        await Assert.ThatAsync(() => last, Refused(LoomErrorCode.NoQuorum));
+    }
+
+    [Test]
+    public async Task A_write_waits_for_the_earlier_ones_of_its_key_only_until_its_timeout()
+    {
+        WriteOrder order = new() { Timeout = TimeSpan.FromMilliseconds(1) };
+        Task first = order.AddAsync("n", async () => await Never(), default).AsTask();
+        Task put = order.SendAsync<int>("n", () => throw new AssertionException("sent"), default).AsTask(),
+            add = order.AddAsync<int>("n", () => throw new AssertionException("sent"), default).AsTask(),
+            commit = order.WaitAsync([KeyRange.Single("n")], default).AsTask();
+
+        foreach (Task late in (Task[])[put, add, commit])
+        {
+            await Assert.ThatAsync(() => late.WaitAsync(Wait.Timeout), Refused(LoomErrorCode.Overloaded));
+        }
+
+        Assert.That(first.IsCompleted, Is.False);
+
+        static Task<int> Never() => new TaskCompletionSource<int>().Task;
     }
 
     [Test]
