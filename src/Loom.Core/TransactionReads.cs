@@ -42,7 +42,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     /// <summary>A read found its revision compacted. The run does not count, even if the function caught the error.</summary>
     public bool IsCompacted { get; private set; }
 
-    /// <summary>A read has failed because the store cannot serve now. The next one would fail as well.</summary>
+    /// <summary>A read has failed because no server responds. The next one would wait as long, and fail as well.</summary>
     public LoomException? Outage { get; private set; }
 
     /// <summary>A plain write was refused. The commit fails too, because the function may not have awaited that write.</summary>
@@ -373,7 +373,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             IsCompacted = true;
             throw;
         }
-        catch (LoomException exception) when (exception.IsTransient)
+        catch (LoomException exception) when (exception is { IsTransient: true, Code: not LoomErrorCode.Overloaded })
         {
             Outage = exception;
             throw;

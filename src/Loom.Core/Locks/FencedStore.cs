@@ -47,6 +47,9 @@ public sealed class FencedStore : ILoomKeys
     /// <summary>The store behind the fence, for the reads and leases of typed writes.</summary>
     internal ILoomStore Unfenced => store;
 
+    /// <summary>False: the next write checks the epoch first, and so is not sent at once.</summary>
+    internal bool IsChecked => history is not null;
+
     /// <summary>The prefix of the lock's claims. Empty: it is not known, or the fence belongs to no lock.</summary>
     internal ReadOnlyMemory<byte> Queue { get; init; }
 

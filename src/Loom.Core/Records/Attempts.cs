@@ -27,7 +27,8 @@ internal sealed class Attempts(ILoomStore store, TimeSpan timeout, CancellationT
     /// <inheritdoc cref="Transaction.Losses"/>
     public int Losses => losses < LossesWithoutPause ? 0 : losses;
 
-    private TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (timeout - Stopwatch.GetElapsedTime(began)).Ticks));
+    /// <summary>Of the timeout.</summary>
+    public TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (timeout - Stopwatch.GetElapsedTime(began)).Ticks));
 
     /// <summary>Takes the turn of a key until this is disposed. True: the call had to wait.</summary>
     public async ValueTask<bool> QueueAsync(string key)

@@ -195,7 +195,7 @@ internal readonly record struct CommitLoop(
     )
     {
         List<KeyRange> written = commit.Written();
-        await WriteOrder.Of(store).WaitAsync(written, ct).ConfigureAwait(false);
+        await WriteOrder.Of(store).WaitAsync(written, attempts.Left, ct).ConfigureAwait(false);
         bool waited = false;
         foreach (string key in commit.Turns(written))
         {

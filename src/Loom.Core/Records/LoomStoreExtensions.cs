@@ -48,8 +48,14 @@ public static partial class LoomStoreExtensions
     {
         byte[] stored = ValuesOf<T>(store).Write(value);
         byte[] bytes = KeyText.Bytes(key);
-        WriteOrder order = Writer.Of(store).Order;
-        return order.SendAsync(key, () => store.PutAsync(bytes, stored, lease, cancellationToken), cancellationToken);
+        Writer writer = Writer.Of(store);
+        WriteOrder order = writer.Order;
+        return order.SendAsync(
+            writer,
+            key,
+            () => store.PutAsync(bytes, stored, lease, cancellationToken),
+            cancellationToken
+        );
     }
 
     /// <summary>

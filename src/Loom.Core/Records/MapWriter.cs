@@ -99,7 +99,17 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         string id,
         Transaction write,
         CancellationToken ct
-    ) => writer.Order.SendAsync(turn, map.RecordPrefix + id, () => writer.Keys.TransactAsync(write, ct), ct);
+    ) =>
+        WriteOrder.SendAsync(
+            writer with
+            {
+                Timeout = map.Timeout,
+            },
+            turn,
+            map.RecordPrefix + id,
+            () => writer.Keys.TransactAsync(write, ct),
+            ct
+        );
 
     private async ValueTask<Revision> PutAsync(
         KeyOrder.Turn turn,

@@ -70,14 +70,13 @@ internal static class PlainRecords
     )
     {
         byte[] bytes = KeyText.Bytes(key);
-        WriteOrder order = writer.Order;
-        using KeyOrder.Turn turn = order.Join(key);
+        using KeyOrder.Turn turn = writer.Order.Join(key);
         return await SharedLeases
             .WriteAsync(
                 writer.Store,
                 "",
                 timeToLive,
-                id => order.SendAsync(turn, key, () => writer.Keys.PutAsync(bytes, value, id, ct), ct),
+                id => WriteOrder.SendAsync(writer, turn, key, () => writer.Keys.PutAsync(bytes, value, id, ct), ct),
                 ct
             )
             .ConfigureAwait(false);
@@ -86,7 +85,9 @@ internal static class PlainRecords
     public static async ValueTask<bool> DeleteAsync(Writer writer, string key, CancellationToken ct)
     {
         byte[] bytes = KeyText.Bytes(key);
-        return await writer.Order.SendAsync(key, () => DeleteAsync(writer, bytes, ct), ct).ConfigureAwait(false);
+        return await writer
+            .Order.SendAsync(writer, key, () => DeleteAsync(writer, bytes, ct), ct)
+            .ConfigureAwait(false);
     }
 
     /// <summary>The condition tells whether the key was there. Unlike a count, it survives a retry (P2).</summary>
@@ -136,8 +137,8 @@ internal static class PlainRecords
             // A client keeps the order of what it is handed. So later writes need not wait here for the response.
             ValueTask<TransactionResult> added =
                 writer.Store is ILoomLocalStore
-                    ? writer.Order.AddAsync(key, SendAsync, ct)
-                    : writer.Order.SendOnceAsync(key, SendAsync, ct);
+                    ? writer.Order.AddAsync(writer, key, SendAsync, ct)
+                    : writer.Order.SendOnceAsync(writer, key, SendAsync, ct);
             return (await added.ConfigureAwait(false)).Sum;
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.UnreadableRecord)

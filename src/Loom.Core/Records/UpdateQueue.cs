@@ -36,7 +36,7 @@ internal sealed class UpdateQueue
     // So many of the next updates each get a transaction of their own.
     private int alone;
 
-    // The last run was given up, because one of its callers had left.
+    // Since the last commit ended, a run was given up because one of its callers had left.
     private bool wasLeft;
 
     private UpdateQueue(OpenQueues open, (string, FencedStore?) name, KeyOrder.Turn turn) =>
@@ -156,6 +156,7 @@ internal sealed class UpdateQueue
 
             // The conditions have held. So each error rests on a value that the key really had.
             run.ForEach(static one => one.End(one.Error));
+            wasLeft = false;
         }
         catch (NothingToSendException)
         {
@@ -168,6 +169,7 @@ internal sealed class UpdateQueue
         catch (Exception error)
         {
             Fail(run.Count > 0 ? run : [first], first, error);
+            wasLeft = false;
         }
 
         alone = Math.Max(0, alone - 1);
@@ -197,9 +199,10 @@ internal sealed class UpdateQueue
             }
         }
 
-        // Only once in a row. After a stall the oldest caller is always about to leave, so no run would ever be sent.
-        wasLeft = !wasLeft && run.Exists(static one => one.HasEnded);
-        if (wasLeft || run.TrueForAll(static one => one.Error is not null || one.HasEnded))
+        // Once for each commit. After a stall the oldest caller is always about to leave, so no run would ever be sent.
+        bool givesUp = !wasLeft && run.Exists(static one => one.HasEnded);
+        wasLeft |= givesUp;
+        if (givesUp || run.TrueForAll(static one => one.Error is not null || one.HasEnded))
         {
             throw new NothingToSendException();
         }

@@ -15,9 +15,6 @@ internal sealed class WriteOrder
 
     private readonly KeyOrder order = new();
 
-    /// <summary>How long a write waits for the earlier ones. Their own timeouts would add up.</summary>
-    public TimeSpan Timeout { get; init; } = Attempts.DefaultTimeout;
-
     public static WriteOrder Of(ILoomStore store) => OfReplicas.GetValue(store.Shared(), static _ => new WriteOrder());
 
     /// <summary>Waits for the earlier writes of a key.</summary>
@@ -36,7 +33,8 @@ internal sealed class WriteOrder
 
     /// <summary>Starts a write in its turn. It may be called again after a refusal.</summary>
     /// <exception cref="LoomException">Conflict: a second try would land behind a later write of the key.</exception>
-    public async ValueTask<T> SendAsync<T>(
+    public static async ValueTask<T> SendAsync<T>(
+        Writer writer,
         KeyOrder.Turn turn,
         string key,
         Func<ValueTask<T>> write,
@@ -48,35 +46,42 @@ internal sealed class WriteOrder
             throw TypedErrors.Overtaken(key);
         }
 
-        await FollowAsync(turn.Earlier, key, Timeout, ct).ConfigureAwait(false);
+        await FollowAsync(turn.Earlier, key, writer.Timeout, ct).ConfigureAwait(false);
+        bool isSent = writer.SendsAtOnce;
         Task<T> started = write().AsTask();
-        turn.Pass();
+        if (isSent)
+        {
+            turn.Pass();
+        }
+
         return await started.ConfigureAwait(false);
     }
 
     /// <summary>Starts a write that needs no lease first, at once unless an earlier write of its key is waiting.</summary>
-    public ValueTask<T> SendAsync<T>(string key, Func<ValueTask<T>> write, CancellationToken ct) =>
-        order.HasKeys && order.CountOf(KeyRange.Single(key)) > 0 ? SendOnceAsync(key, write, ct) : write();
+    public ValueTask<T> SendAsync<T>(Writer writer, string key, Func<ValueTask<T>> write, CancellationToken ct) =>
+        !writer.SendsAtOnce || (order.HasKeys && order.CountOf(KeyRange.Single(key)) > 0)
+            ? SendOnceAsync(writer, key, write, ct)
+            : write();
 
     /// <summary>
     /// Later writes of the key wait for its end, because the store may read the key before it sends it. Other additions
     /// do not wait.
     /// </summary>
-    public async ValueTask<T> AddAsync<T>(string key, Func<ValueTask<T>> add, CancellationToken ct)
+    public async ValueTask<T> AddAsync<T>(Writer writer, string key, Func<ValueTask<T>> add, CancellationToken ct)
     {
         using KeyOrder.Turn turn = Join(key, adds: true);
-        await FollowAsync(turn.Earlier, key, Timeout, ct).ConfigureAwait(false);
+        await FollowAsync(turn.Earlier, key, writer.Timeout, ct).ConfigureAwait(false);
         return await add().ConfigureAwait(false);
     }
 
     /// <summary>Waits until the earlier writes of these keys are sent.</summary>
-    public async ValueTask WaitAsync(List<KeyRange> written, CancellationToken ct)
+    public async ValueTask WaitAsync(List<KeyRange> written, TimeSpan timeout, CancellationToken ct)
     {
         if (order.HasKeys && written.Exists(own => !own.IsSingle || order.CountOf(own) > 0))
         {
             using KeyOrder.Turn turn = order.Join(written);
             string key = Encoding.UTF8.GetString(written[0].Start.Span);
-            await FollowAsync(turn.Earlier, key, Timeout, ct).ConfigureAwait(false);
+            await FollowAsync(turn.Earlier, key, timeout, ct).ConfigureAwait(false);
             turn.Pass();
         }
     }
@@ -92,9 +97,14 @@ internal sealed class WriteOrder
     }
 
     /// <summary>Starts a write in a turn of its own. So a later update reads the key only after its end.</summary>
-    public async ValueTask<T> SendOnceAsync<T>(string key, Func<ValueTask<T>> write, CancellationToken ct)
+    public async ValueTask<T> SendOnceAsync<T>(
+        Writer writer,
+        string key,
+        Func<ValueTask<T>> write,
+        CancellationToken ct
+    )
     {
         using KeyOrder.Turn turn = Join(key);
-        return await SendAsync(turn, key, write, ct).ConfigureAwait(false);
+        return await SendAsync(writer, turn, key, write, ct).ConfigureAwait(false);
     }
 }

@@ -23,6 +23,20 @@ internal sealed class OrderContractTests(StoreKind kind) : ContractFixture(kind)
     }
 
     [Test]
+    public async Task A_later_write_passes_none_whose_fence_still_checks_its_epoch([Values] bool adds)
+    {
+        Revision claimed = await Store.PutAsync(Prefix + "claim", 1);
+        FencedStore fenced = new(Store, new FencingToken((await Store.GetInfoAsync()).Epoch, claimed, Key("claim")));
+
+        await Task.WhenAll(
+            adds ? fenced.AddAsync(Prefix + "n", 1).AsTask() : fenced.PutAsync(Prefix + "n", 1).AsTask(),
+            Store.PutAsync(Prefix + "n", 5).AsTask()
+        );
+
+        Assert.That(await Store.GetAsync<int>(Prefix + "n"), Is.EqualTo(5));
+    }
+
+    [Test]
     public async Task Each_write_of_a_record_sees_the_one_before([Values] bool hasIndex)
     {
         LoomMap<int, string> map = Store.Map<int, string>(Prefix + "records");

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Apply;
+using Loom.Store.Model;
 using Loom.Store.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -161,6 +162,47 @@ internal sealed class HotKeyTests
         await Task.WhenAll(others).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    // A run that is given up forgets its losses. So they would never add up, and X5 would not help.
+    [Test]
+    public async Task Callers_that_leave_make_a_commit_that_loses_begin_again_only_once()
+    {
+        int runs = 0,
+            losses = 0;
+        await CompeteAsync(() => store.PutAsync("n", 0).AsTask(), () => losses++ < 5);
+        CancellationTokenSource[] leaving = [.. Enumerable.Range(0, 50).Select(_ => new CancellationTokenSource())];
+        Task[] others;
+        Task patient;
+
+        // All wait behind this turn, so they come into the first run.
+        using (WriteOrder.Of(store).Join("n"))
+        {
+            others = [.. leaving.Select(source => Increment(source.Token))];
+            patient = store
+                .UpdateAsync<int>("n", n =>
+                {
+                    leaving[runs++].Cancel();
+                    return n + 1;
+                })
+                .AsTask();
+        }
+
+        await patient;
+        Assert.That(runs, Is.EqualTo(1 + 5 + 1));
+        await Task.WhenAll(others).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    [Test]
+    public async Task A_blind_write_of_a_map_waits_for_earlier_ones_as_long_as_the_map_says()
+    {
+        LoomMap<string, int> map = new(store, "m", new LoomMapOptions { Timeout = TimeSpan.FromMilliseconds(1) });
+        using KeyOrder.Turn earlier = WriteOrder.Of(store).Join("m/r/n");
+
+        await Assert.ThatAsync(
+            () => map.PutAsync("n", 1).AsTask().WaitAsync(Attempts.DefaultTimeout * 0.9),
+            Refused(LoomErrorCode.Overloaded)
+        );
+    }
+
     [Test]
     public async Task A_caller_whose_function_throws_does_not_outwait_its_timeout_while_the_commits_of_others_fail()
     {
@@ -181,11 +223,12 @@ internal sealed class HotKeyTests
     [Test]
     public async Task A_write_waits_for_the_earlier_ones_of_its_key_only_until_its_timeout()
     {
-        WriteOrder order = new() { Timeout = TimeSpan.FromMilliseconds(1) };
-        Task first = order.AddAsync("n", async () => await Never(), default).AsTask();
-        Task put = order.SendAsync<int>("n", () => throw new AssertionException("sent"), default).AsTask(),
-            add = order.AddAsync<int>("n", () => throw new AssertionException("sent"), default).AsTask(),
-            commit = order.WaitAsync([KeyRange.Single("n")], default).AsTask();
+        WriteOrder order = new();
+        Writer hasty = new(store, store) { Timeout = TimeSpan.FromMilliseconds(1) };
+        Task first = order.AddAsync(hasty, "n", async () => await Never(), default).AsTask();
+        Task put = order.SendAsync<int>(hasty, "n", () => throw new AssertionException("sent"), default).AsTask(),
+            add = order.AddAsync<int>(hasty, "n", () => throw new AssertionException("sent"), default).AsTask(),
+            commit = order.WaitAsync([KeyRange.Single("n")], hasty.Timeout, default).AsTask();
 
         foreach (Task late in (Task[])[put, add, commit])
         {
@@ -338,20 +381,8 @@ internal sealed class HotKeyTests
     {
         LoomMap<string, int> hasty = new(store, "m", new LoomMapOptions { Timeout = TimeSpan.FromMilliseconds(200) }),
             patient = new(store, "m");
-        byte[] rival = [];
-        node.Applied = payload => rival = payload.ToArray();
-        await patient.PutAsync("n", 0);
-        node.Applied = null;
-
-        // Another process writes the key before each commit, until the hasty caller has given up.
         Task? first = null;
-        Func<Task> compete = null!;
-        node.Delay = compete = async () =>
-        {
-            node.Delay = null;
-            await (first is { IsCompleted: true } ? Task.CompletedTask : node.ProposeAsync(rival).AsTask());
-            node.Delay = compete;
-        };
+        await CompeteAsync(() => patient.PutAsync("n", 0).AsTask(), () => first is not { IsCompleted: true });
         first = hasty.UpdateAsync("n", n => n + 1000).AsTask();
         Task<int> second = patient.UpdateAsync("n", n => n + 1).AsTask();
 
@@ -457,6 +488,23 @@ internal sealed class HotKeyTests
 
     private Task<int> Increment(CancellationToken token = default) =>
         store.UpdateAsync<int>("n", old => old + 1, token).AsTask();
+
+    /// <summary>Another process makes this write again before each commit, as long as it wants to.</summary>
+    private async Task CompeteAsync(Func<Task> write, Func<bool> wants)
+    {
+        byte[] rival = [];
+        node.Applied = payload => rival = payload.ToArray();
+        await write();
+        node.Applied = null;
+        node.Delay = BeforeAsync;
+
+        async Task BeforeAsync()
+        {
+            node.Delay = null;
+            await (wants() ? node.ProposeAsync(rival).AsTask() : Task.CompletedTask);
+            node.Delay = BeforeAsync;
+        }
+    }
 
     /// <summary>Writes are applied when the test says so. Returns the entries so far.</summary>
     private long Hold(Action? sent = null)
