@@ -188,25 +188,36 @@ internal sealed class EmbeddedNode(ILoomReplica store)
     private async Task<long> CallAsync(int batch, long until)
     {
         long puts = 0;
-        for (; Environment.TickCount64 < until; puts += batch)
+        while (Environment.TickCount64 < until)
         {
             int first = Random.Shared.Next(Keys);
-            if (batch == 1)
+            try
             {
-                await store.PutAsync(keys[first], value);
-                continue;
+                _ =
+                    batch == 1
+                        ? await store.PutAsync(keys[first], value)
+                        : (await store.TransactAsync(PutsFrom(first, batch))).Revision;
+                puts += batch;
             }
-
-            // The step is a prime, so the keys lie apart and none comes twice.
-            Operation[] writes = new Operation[batch];
-            for (int i = 0; i < batch; i++)
+            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.Overloaded)
             {
-                writes[i] = new PutOperation(keys[(first + (i * 7919)) % Keys], value);
+                // It does not count. The pause keeps refusals from taking the CPU that is measured.
+                await Task.Delay(10);
             }
-
-            await store.TransactAsync(new Transaction([], writes, []));
         }
 
         return puts;
+    }
+
+    private Transaction PutsFrom(int first, int batch)
+    {
+        // The step is a prime, so the keys lie apart and none comes twice.
+        Operation[] writes = new Operation[batch];
+        for (int i = 0; i < batch; i++)
+        {
+            writes[i] = new PutOperation(keys[(first + (i * 7919)) % Keys], value);
+        }
+
+        return new([], writes, []);
     }
 }
