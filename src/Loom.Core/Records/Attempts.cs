@@ -38,9 +38,6 @@ internal sealed class Attempts(ILoomStore store, TimeSpan timeout, CancellationT
         return waited;
     }
 
-    /// <inheritdoc cref="WriteOrder.FollowAsync"/>
-    public ValueTask FollowAsync(string key, Task earlier) => WriteOrder.FollowAsync(earlier, key, Left, ct);
-
     public async ValueTask RefreshAsync()
     {
         await store.ReadBarrierAsync(ct).ConfigureAwait(false);

@@ -36,7 +36,7 @@ internal readonly record struct CommitLoop(
         using KeyOrder.Turn? taken = Key is not null && Turn is null ? WriteOrder.Of(Store).Join(Key) : null;
         if (Key is not null)
         {
-            await attempts.FollowAsync(Key, (Turn ?? taken)!.EarlierEnded).ConfigureAwait(false);
+            await WriteOrder.FollowAsync((Turn ?? taken)!.EarlierEnded, Key, attempts.Left, ct).ConfigureAwait(false);
             await attempts.QueueAsync(Key).ConfigureAwait(false);
         }
 

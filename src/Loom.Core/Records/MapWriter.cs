@@ -6,10 +6,10 @@ namespace Loom.Store.Records;
 /// <summary>The writes of a map that are a transaction of their own.</summary>
 internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer)
 {
+    private readonly Writer writer = writer with { Timeout = map.Timeout };
+
     /// <summary>A write needs no look at the old record while the map has neither an index nor a version.</summary>
     private bool IsBlind => map.IsPlain && !map.WasChecked;
-
-    private CommitLoop Loop => writer.Loop with { Timeout = map.Timeout };
 
     public async ValueTask<Revision> PutAsync(string id, TValue value, long lease, CancellationToken ct)
     {
@@ -38,13 +38,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     {
         ArgumentNullException.ThrowIfNull(update);
         return await UpdateQueue
-            .RunAsync(
-                writer,
-                map.RecordPrefix + id,
-                map.Timeout,
-                reader => Updates.OfRecordAsync(reader, map, id, update),
-                ct
-            )
+            .RunAsync(writer, map.RecordPrefix + id, reader => Updates.OfRecordAsync(reader, map, id, update), ct)
             .ConfigureAwait(false);
     }
 
@@ -76,7 +70,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     )
     {
         await writer.Store.ReadBarrierAsync(ct).ConfigureAwait(false);
-        await (Loop with { IsFresh = true }).RunAsync(DefineInAsync, ct).ConfigureAwait(false);
+        await (writer.Loop with { IsFresh = true }).RunAsync(DefineInAsync, ct).ConfigureAwait(false);
 
         async ValueTask DefineInAsync(TransactionBuilder t)
         {
@@ -99,17 +93,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         string id,
         Transaction write,
         CancellationToken ct
-    ) =>
-        WriteOrder.SendAsync(
-            writer with
-            {
-                Timeout = map.Timeout,
-            },
-            turn,
-            map.RecordPrefix + id,
-            () => writer.Keys.TransactAsync(write, ct),
-            ct
-        );
+    ) => WriteOrder.SendAsync(writer, turn, map.RecordPrefix + id, () => writer.Keys.TransactAsync(write, ct), ct);
 
     private async ValueTask<Revision> PutAsync(
         KeyOrder.Turn turn,
@@ -145,7 +129,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     )
     {
         long old = 0;
-        TransactionResult result = await (Loop with { Key = map.RecordPrefix + id, Turn = turn })
+        TransactionResult result = await (writer.Loop with { Key = map.RecordPrefix + id, Turn = turn })
             .RunAsync(ReplaceInAsync, ct)
             .ConfigureAwait(false);
         return (old, result.Revision);

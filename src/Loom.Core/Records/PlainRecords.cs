@@ -108,13 +108,7 @@ internal static class PlainRecords
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(update);
         return await UpdateQueue
-            .RunAsync(
-                writer,
-                key,
-                Attempts.DefaultTimeout,
-                reader => Updates.OfKeyAsync(reader, KeyText.Bytes(key), update, serializer),
-                ct
-            )
+            .RunAsync(writer, key, reader => Updates.OfKeyAsync(reader, KeyText.Bytes(key), update, serializer), ct)
             .ConfigureAwait(false);
     }
 
@@ -134,12 +128,11 @@ internal static class PlainRecords
         );
         try
         {
-            // A client keeps the order of what it is handed. So later writes need not wait here for the response.
-            ValueTask<TransactionResult> added =
-                writer.Store is ILoomLocalStore
-                    ? writer.Order.AddAsync(writer, key, SendAsync, ct)
-                    : writer.Order.SendOnceAsync(writer, key, SendAsync, ct);
-            return (await added.ConfigureAwait(false)).Sum;
+            return (
+                await writer
+                    .Order.AddAsync(writer, key, () => writer.Keys.TransactAsync(add, ct), ct)
+                    .ConfigureAwait(false)
+            ).Sum;
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.UnreadableRecord)
         {
@@ -149,8 +142,6 @@ internal static class PlainRecords
         {
             throw TypedErrors.Overflow(key, amount);
         }
-
-        ValueTask<TransactionResult> SendAsync() => writer.Keys.TransactAsync(add, ct);
     }
 
     private sealed class Buffers

@@ -44,20 +44,18 @@ internal sealed class UpdateQueue
 
     /// <param name="writer">Where it goes.</param>
     /// <param name="key">What it changes.</param>
-    /// <param name="timeout">How long the call may wait for its turn and try again.</param>
     /// <param name="update">Reads the key, and returns its write and the caller's result. It may run several times.</param>
     /// <param name="ct">Stops the waiting, not a write that was sent.</param>
     public static async ValueTask<T> RunAsync<T>(
         Writer writer,
         string key,
-        TimeSpan timeout,
         Func<Reader, ValueTask<(Operation Write, T Next)>> update,
         CancellationToken ct
     )
     {
         ct.ThrowIfCancellationRequested();
         T next = default!;
-        WaitingUpdate own = new(writer.Loop with { Key = key, Timeout = timeout }, async reader =>
+        WaitingUpdate own = new(writer.Loop with { Key = key }, async reader =>
         {
             (Operation write, next) = await update(reader).ConfigureAwait(false);
             return write;

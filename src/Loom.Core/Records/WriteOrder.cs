@@ -64,11 +64,16 @@ internal sealed class WriteOrder
             : write();
 
     /// <summary>
-    /// Later writes of the key wait for its end, because the store may read the key before it sends it. Other additions
-    /// do not wait.
+    /// Later writes of the key wait for its end, because a replica may read the key before it sends it. Other additions
+    /// do not wait. A client keeps the order of what it is handed, so there it is a write like any other.
     /// </summary>
     public async ValueTask<T> AddAsync<T>(Writer writer, string key, Func<ValueTask<T>> add, CancellationToken ct)
     {
+        if (writer.Store is not ILoomLocalStore)
+        {
+            return await SendOnceAsync(writer, key, add, ct).ConfigureAwait(false);
+        }
+
         using KeyOrder.Turn turn = Join(key, adds: true);
         await FollowAsync(turn.Earlier, key, writer.Timeout, ct).ConfigureAwait(false);
         return await add().ConfigureAwait(false);
@@ -97,7 +102,7 @@ internal sealed class WriteOrder
     }
 
     /// <summary>Starts a write in a turn of its own. So a later update reads the key only after its end.</summary>
-    public async ValueTask<T> SendOnceAsync<T>(
+    private async ValueTask<T> SendOnceAsync<T>(
         Writer writer,
         string key,
         Func<ValueTask<T>> write,

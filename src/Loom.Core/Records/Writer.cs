@@ -13,14 +13,17 @@ internal readonly record struct Writer(ILoomStore Store, ILoomKeys Keys)
         }
     }
 
-    /// <summary>How long a write waits for the earlier ones of its key. Their own timeouts would add up.</summary>
+    /// <summary>How long a write may wait for the earlier ones of its key, and try again.</summary>
     public TimeSpan Timeout { get; init; } = Attempts.DefaultTimeout;
 
     /// <summary>The store has a write when the call returns. So a later one cannot pass it.</summary>
     public bool SendsAtOnce => Keys is not FencedStore { IsChecked: false };
 
     public CommitLoop Loop =>
-        new(Store, Keys is FencedStore fence ? (built, ct) => fence.TransactAsync(built, null, ct) : null);
+        new(Store, Keys is FencedStore fence ? (built, ct) => fence.TransactAsync(built, null, ct) : null)
+        {
+            Timeout = Timeout,
+        };
 
     public static Writer Of(ILoomKeys store) =>
         store switch
