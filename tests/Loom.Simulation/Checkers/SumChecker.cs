@@ -41,9 +41,9 @@ internal sealed class SumChecker
         bool isAdded = sumAfter.TryGetValue(amount, out long expected);
         if (completion.Succeeded)
         {
-            long told = completion.Result.Outcome.Extra;
+            long returned = completion.Result.Outcome.Extra;
             Require(isAdded, "acknowledged-lost", $"{amount} was acknowledged, and no machine has added it");
-            Require(told == expected, "sum", $"the caller that added {amount} got {told}, and not {expected}");
+            Require(returned == expected, "sum", $"the caller that added {amount} got {returned}, and not {expected}");
         }
         else if (completion.Known == WriteOutcome.NotApplied)
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.Raft.Proposals;
 using Loom.Simulation.Engine;
 using Loom.Store;
 using Loom.Store.Commands;
@@ -11,60 +12,27 @@ namespace Loom.Simulation.Cluster;
 /// Nobody waits for responses: what the entries do is checked where they are applied.
 /// </summary>
 internal sealed class LeaseTraffic(SimCluster cluster, SimRandom random)
+    : Traffic(cluster, random, cluster.Swarm.LeaseEvery)
 {
     private const int Leases = 3;
     private const int Keys = 4;
 
-    public void Start()
-    {
-        if (cluster.Swarm.LeaseEvery > 0)
-        {
-            cluster.Scheduler.After(Pause(), Next);
-        }
-    }
+    protected override (Command Command, Action<ProposalCompletion> Completed) Draw(ISimReplica member) =>
+        (DrawCommand(member), static _ => { });
 
-    private void Next()
-    {
-        if (cluster.WorkloadEnded)
-        {
-            return;
-        }
-
-        ISimReplica? member =
-            cluster.Swarm.Observers.Count > 0 && random.Chance(0.5)
-                ? cluster.Observers.For(0, random)
-                : random.Pick(cluster.Members);
-        if (member is { IsUp: true })
-        {
-            member
-                .Propose(
-                    CommandWriter.Encode(Draw(member)),
-                    random.Between(2, 60) * cluster.Swarm.Heartbeat,
-                    static _ => { }
-                )
-                .OnProcessEnd = static () => { };
-        }
-
-        cluster.Scheduler.After(Pause(), Next);
-    }
-
-    /// <summary>In the second phase what is asked for must be less than what can be done.</summary>
-    private long Pause() =>
-        random.Tail(cluster.Network.Calm ? 4 * cluster.Swarm.ElectionTimeout : cluster.Swarm.LeaseEvery);
-
-    private Command Draw(ISimReplica member) =>
-        random.Below(20) switch
+    private Command DrawCommand(ISimReplica member) =>
+        Random.Below(20) switch
         {
             < 5 => new LeaseGrantCommand(Id(), 1),
             < 6 => new LeaseRevokeCommand(Id()),
             < 7 => new LeaseRenewCommand(Ids()),
             < 13 => new PutCommand(
-                new PutOperation(Encoding.ASCII.GetBytes($"L{random.Below(Keys)}"), default) { Lease = Id() }
+                new PutOperation(Encoding.ASCII.GetBytes($"L{Random.Below(Keys)}"), default) { Lease = Id() }
             ),
             _ => new LeaseExpireCommand(member.Term, Ids()),
         };
 
-    private long Id() => random.Between(1, Leases);
+    private long Id() => Random.Between(1, Leases);
 
-    private long[] Ids() => [.. Enumerable.Range(1, Leases).Where(_ => random.Chance(0.6)).Select(id => (long)id)];
+    private long[] Ids() => [.. Enumerable.Range(1, Leases).Where(_ => Random.Chance(0.6)).Select(id => (long)id)];
 }
