@@ -107,7 +107,7 @@ class Packages(Case):
         project = self.folder / "program"
         project.mkdir()
         (project / "Program.cs").write_text(
-            """using Loom.Store;
+            """using Loom;
 
             await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = "data" });
             await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>
 /// Plays the cloud provider that the workers call. No installation ends before the story says so. So the datacenter dies

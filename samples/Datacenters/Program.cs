@@ -1,4 +1,4 @@
-using Loom.Samples;
+using LoomSamples;
 
 await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs this line
 

@@ -1,7 +1,7 @@
 using System.Net;
-using Loom.Store;
+using Loom;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Builds all clusters. It runs in every datacenter, and has no code for the death of another one.</summary>
 internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, IConfiguration configuration)

@@ -1,6 +1,7 @@
-using Loom.Store;
+using Loom;
+using Loom.LowLevel;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>The state of a service that builds clusters. Every datacenter has all of it: records and jobs.</summary>
 internal sealed class Provisioning(ILoomStore store, LoomJobs jobs)

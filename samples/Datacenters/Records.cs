@@ -1,4 +1,4 @@
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>What a user asks for. The lifetime counts from when all nodes are ready. Null: the cluster stays.</summary>
 internal sealed record ClusterRequest(int Nodes, TimeSpan? Lifetime = null);

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using static Loom.Samples.Launcher;
+using static LoomSamples.Launcher;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Kills a datacenter in the middle of its jobs, and checks that the others finish them.</summary>
 internal static class Story

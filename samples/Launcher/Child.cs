@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>A process that the launcher has started, with the last lines of its output.</summary>
 internal sealed class Child : IDisposable

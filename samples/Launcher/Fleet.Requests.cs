@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 // How a story talks to its servers. Every wait ends with a SampleFailedException after 90 s.
 public sealed partial class Fleet

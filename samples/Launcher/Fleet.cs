@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>
 /// Three servers in three datacenters, as processes on this machine. Disposing kills them and deletes their data.

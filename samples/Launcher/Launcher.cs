@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>
 /// A sample is one program with two roles. Started by you, it tells a story. The story starts copies of the program,

@@ -1,4 +1,4 @@
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Finds the outside programs that samples need.</summary>
 public static class Programs

@@ -1,7 +1,7 @@
 using System.Reflection;
 using Loom.TestSupport;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>One server of a sample. It keeps its ports and its data directory when it is started again.</summary>
 /// <param name="name">The name of the server, and of its datacenter.</param>

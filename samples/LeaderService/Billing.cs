@@ -1,6 +1,6 @@
-using Loom.Store;
+using Loom;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>An invoice, the server that wrote it, and that server's term as leader. A later term has a greater number.</summary>
 internal sealed record Invoice(long Number, string Server, long Term);
@@ -11,7 +11,7 @@ internal sealed class Billing(LoomMap<long, Invoice> invoices, IConfiguration co
     public async Task RunAsync(LockHandle lead, CancellationToken cancellationToken)
     {
         // The store refuses these writes once another server leads. So a leader that was only paused does no harm.
-        LoomMap<long, Invoice> fenced = invoices.Under(lead.Store);
+        LoomMap<long, Invoice> fenced = invoices.WithFence(lead.Fenced);
         string server = configuration["Loom:Name"]!;
 
         // A query is linearizable: it sees the last invoice of the leader before. If a write below fails, Loom starts
@@ -22,7 +22,11 @@ internal sealed class Billing(LoomMap<long, Invoice> invoices, IConfiguration co
         while (await timer.WaitForNextTickAsync(cancellationToken))
         {
             number++;
-            await fenced.PutAsync(number, new Invoice(number, server, lead.Token.Revision.Number), cancellationToken);
+            await fenced.PutAsync(
+                number,
+                new Invoice(number, server, lead.FencingToken.Revision.Number),
+                cancellationToken
+            );
         }
     }
 }

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using static Loom.Samples.Launcher;
+using static LoomSamples.Launcher;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Kills the server that runs the service, and checks that another one continues its work.</summary>
 internal static class Story

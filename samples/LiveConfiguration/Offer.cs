@@ -1,4 +1,4 @@
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Ordinary options. The values here hold while the store has no others.</summary>
 internal sealed record Offer

@@ -1,5 +1,5 @@
-using Loom.Samples;
-using Loom.Store;
+using Loom;
+using LoomSamples;
 using Microsoft.Extensions.Options;
 
 await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs this line

@@ -1,6 +1,6 @@
-using static Loom.Samples.Launcher;
+using static LoomSamples.Launcher;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Changes settings through one server, and checks that the others follow without a restart.</summary>
 internal static class Story

@@ -1,4 +1,4 @@
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>The load balancer in front of the shop.</summary>
 internal static class Haproxy

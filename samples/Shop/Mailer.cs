@@ -1,6 +1,6 @@
-using Loom.Store;
+using Loom;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Runs on every server. If its server dies between the mail and the end of the job, the mail is sent again.</summary>
 internal sealed class Mailer(ILogger<Mailer> log) : IJobHandler<Order>

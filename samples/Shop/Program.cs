@@ -1,5 +1,5 @@
-using Loom.Samples;
-using Loom.Store;
+using Loom;
+using LoomSamples;
 
 await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs this line
 

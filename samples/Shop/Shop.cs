@@ -1,6 +1,7 @@
-using Loom.Store;
+using Loom;
+using Loom.LowLevel;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 internal sealed record Order(string Customer, string Item, int Count);
 

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Loom.Store;
-using static Loom.Samples.Launcher;
+using Loom;
+using static LoomSamples.Launcher;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Customers order more apples than there are. Meanwhile the leader is killed. Then the books must be right.</summary>
 internal static class Story

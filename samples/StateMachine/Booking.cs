@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>The outcome of a booking. Each member works out the same one.</summary>
 internal enum BookingCode

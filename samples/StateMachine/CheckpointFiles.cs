@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Loom.Raft;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>A state, its owner, and its place in the log. Its file is a SHA-256, and then this record as JSON.</summary>
 internal sealed record Checkpoint(ulong Cluster, ulong Member, StatePosition At, byte[] State);

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>
 /// Flushes for Linux. .NET cannot flush a directory, and its flush of a file hides errors. Other systems get what .NET

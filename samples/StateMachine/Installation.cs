@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Collects another member's <see cref="Snapshot"/>, beside the state that serves.</summary>
 internal sealed class Installation : IStateInstallation

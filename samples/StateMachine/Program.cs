@@ -1,5 +1,5 @@
 using Loom.Raft;
-using Loom.Samples;
+using LoomSamples;
 
 await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs this line
 

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Loom.Raft;
 using Seats = System.Collections.Immutable.ImmutableSortedDictionary<int, string>;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>
 /// The seats of a hall, each with the guest who booked it first. The state is immutable, so readers, checkpoints and

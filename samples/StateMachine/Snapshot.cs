@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Loom.Raft;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>
 /// A state on its way to another member. The header is a version and the SHA-256 of the state. A cursor is an offset.

@@ -1,7 +1,7 @@
 using System.Net;
-using static Loom.Samples.Launcher;
+using static LoomSamples.Launcher;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Log indexes: of the checkpoint that a server opened, of its newest one, and of the snapshot that it got.</summary>
 internal sealed record Progress(long OpenedAt, long CheckpointAt, long InstalledAt);

@@ -1,4 +1,4 @@
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>Each customer adds an item and reads the cart, again and again. No request is repeated.</summary>
 internal sealed class Customers : IDisposable

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>The load balancer, with free places for servers. It repeats no request, so it hides no failure.</summary>
 internal sealed class Haproxy

@@ -1,6 +1,6 @@
-using static Loom.Samples.Launcher;
+using static LoomSamples.Launcher;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>
 /// Three members hold the data. A web tier of observers grows, is deployed anew, loses a source and shrinks.

@@ -1,5 +1,5 @@
+using Loom;
 using Loom.AspNetCore.Mapping;
-using Loom.Store;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration;
 

@@ -1,6 +1,6 @@
+using Loom;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Mapping;
-using Loom.Store;
 
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
 namespace Microsoft.AspNetCore.Builder;

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Loom.Client.Calls;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client;

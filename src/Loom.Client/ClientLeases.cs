@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using Loom.Client.Calls;
 using Loom.Client.Protos;
-using Loom.Store;
 using Loom.Store.Model;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -54,7 +53,7 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases, IStorePart
         return new LeaseRenewal(calls.See(response.Header.Revision), id, TimeSpan.FromSeconds(response.TTL));
     }
 
-    public async ValueTask<LeaseState> TimeToLiveAsync(
+    public async ValueTask<LeaseState> GetAsync(
         long id,
         bool keys = false,
         CancellationToken cancellationToken = default
@@ -75,7 +74,7 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases, IStorePart
             Id = id,
             Exists = response.GrantedTTL > 0,
             Remaining = TimeSpan.FromSeconds(Math.Max(0, response.TTL)),
-            Granted = TimeSpan.FromSeconds(response.GrantedTTL),
+            TimeToLive = TimeSpan.FromSeconds(response.GrantedTTL),
             Keys = [.. response.Keys.Select(key => key.Memory)],
         };
     }

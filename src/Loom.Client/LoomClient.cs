@@ -10,7 +10,7 @@ using Loom.Store.Model;
 using Loom.Store.Transactions;
 using Wire = Loom.Client.Protos.Etcd;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// The store for a program without a replica. It calls one server over gRPC, and takes another when that one fails.
@@ -173,7 +173,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
     )
     {
         RangeResult read = await RangeAsync(KeyRange.Single(key), consistency, cancellationToken).ConfigureAwait(false);
-        return read.Pairs is [{ } pair] ? pair : null;
+        return read.KeyValues is [{ } pair] ? pair : null;
     }
 
     /// <inheritdoc/>

@@ -2,7 +2,7 @@
 
 using System.Diagnostics.CodeAnalysis;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>
 /// The left side of a condition on a number. There are no ≤ and ≥ in the protocol: use &lt; and &gt;.
@@ -21,16 +21,16 @@ public readonly struct CompareNumber
     }
 
     /// <summary>Equal.</summary>
-    public static Compare operator ==(CompareNumber left, long right) => left.With(CompareResult.Equal, right);
+    public static Compare operator ==(CompareNumber left, long right) => left.With(CompareOperator.Equal, right);
 
     /// <summary>Not equal.</summary>
-    public static Compare operator !=(CompareNumber left, long right) => left.With(CompareResult.NotEqual, right);
+    public static Compare operator !=(CompareNumber left, long right) => left.With(CompareOperator.NotEqual, right);
 
     /// <summary>Less.</summary>
-    public static Compare operator <(CompareNumber left, long right) => left.With(CompareResult.Less, right);
+    public static Compare operator <(CompareNumber left, long right) => left.With(CompareOperator.Less, right);
 
     /// <summary>Greater.</summary>
-    public static Compare operator >(CompareNumber left, long right) => left.With(CompareResult.Greater, right);
+    public static Compare operator >(CompareNumber left, long right) => left.With(CompareOperator.Greater, right);
 
     /// <summary>Equal to a revision.</summary>
     public static Compare operator ==(CompareNumber left, Revision right) => left == right.Number;
@@ -44,5 +44,5 @@ public readonly struct CompareNumber
     /// <summary>Greater than a revision.</summary>
     public static Compare operator >(CompareNumber left, Revision right) => left > right.Number;
 
-    private Compare With(CompareResult result, long number) => new(range, target, result, number);
+    private Compare With(CompareOperator result, long number) => new(range, target, result, number);
 }

@@ -3,7 +3,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>
 /// The left side of a condition on a value: bytes compare as unsigned, a prefix before what it begins.
@@ -17,11 +17,11 @@ public readonly struct CompareValue
 
     /// <summary>Equal.</summary>
     public static Compare operator ==(CompareValue left, ReadOnlyMemory<byte> right) =>
-        left.With(CompareResult.Equal, right);
+        left.With(CompareOperator.Equal, right);
 
     /// <summary>Not equal (and the key exists).</summary>
     public static Compare operator !=(CompareValue left, ReadOnlyMemory<byte> right) =>
-        left.With(CompareResult.NotEqual, right);
+        left.With(CompareOperator.NotEqual, right);
 
     /// <summary>Equal to a text, as a put stores it. For a JSON string that another client wrote, compare bytes.</summary>
     public static Compare operator ==(CompareValue left, string right) => left == Bytes.Strict.GetBytes(right);
@@ -31,12 +31,12 @@ public readonly struct CompareValue
 
     /// <summary>Less.</summary>
     public static Compare operator <(CompareValue left, ReadOnlyMemory<byte> right) =>
-        left.With(CompareResult.Less, right);
+        left.With(CompareOperator.Less, right);
 
     /// <summary>Greater.</summary>
     public static Compare operator >(CompareValue left, ReadOnlyMemory<byte> right) =>
-        left.With(CompareResult.Greater, right);
+        left.With(CompareOperator.Greater, right);
 
-    private Compare With(CompareResult result, ReadOnlyMemory<byte> value) =>
+    private Compare With(CompareOperator result, ReadOnlyMemory<byte> value) =>
         new(range, CompareTarget.Value, result, 0, value);
 }

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>
 /// Conditions of transactions: <c>t => t.When(Conditions.ModRevision(key) == pair.ModRevision)</c>.

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// Users, roles and tokens, as etcd's: a user has roles, a role has permissions on ranges of keys, and once
@@ -37,7 +37,7 @@ public interface ILoomAuth
     ValueTask<Revision> DisableAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// A token for a user, to be shown with each call (<see cref="LoomIdentity.OfToken"/>), on any member. It ends when
+    /// A token for a user, to be shown with each call (<see cref="LoomIdentity.FromToken"/>), on any member. It ends when
     /// it was not used for <c>LoomOptions.AuthTokenTimeToLive</c>, or up to half as long again; when the user is
     /// deleted or gets another password, or authentication is disabled, everywhere; and perhaps on a member that
     /// restarts. Then authenticate again.
@@ -64,7 +64,7 @@ public interface ILoomAuth
     /// <param name="password">At most 72 bytes of UTF-8; only its hash is kept. Null: no password will ever open
     /// it.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="LoomException">UserNameEmpty, UserExists, TooMuchAuth.</exception>
+    /// <exception cref="LoomException">UserNameEmpty, UserExists, AuthLimitExceeded.</exception>
     ValueTask<Revision> AddUserAsync(string name, string? password, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a user; its tokens end.</summary>
@@ -97,7 +97,7 @@ public interface ILoomAuth
     ValueTask<AuthNames> ListUsersAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Adds a role, without permissions.</summary>
-    /// <exception cref="LoomException">RoleNameEmpty, RoleExists, TooMuchAuth.</exception>
+    /// <exception cref="LoomException">RoleNameEmpty, RoleExists, AuthLimitExceeded.</exception>
     ValueTask<Revision> AddRoleAsync(string name, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a role; no user has it any more.</summary>
@@ -106,7 +106,7 @@ public interface ILoomAuth
     ValueTask<Revision> DeleteRoleAsync(string name, CancellationToken cancellationToken = default);
 
     /// <summary>Gives a role a permission, in place of the one that it has on exactly this range.</summary>
-    /// <exception cref="LoomException">RoleNotFound, TooMuchAuth. InvalidAuthManagement: the range is
+    /// <exception cref="LoomException">RoleNotFound, AuthLimitExceeded. InvalidAuthManagement: the range is
     /// empty.</exception>
     ValueTask<Revision> GrantPermissionAsync(
         string role,
@@ -137,7 +137,7 @@ public interface ILoomAuth
     /// and the store does not check, such as <c>ILoomReplica.Status</c>.
     /// </summary>
     /// <returns>The user's name; null while authentication is not enabled, and for the embedding process.</returns>
-    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken. StateAwaited: this replica has no data yet,
+    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken. NotInitialized: this replica has no data yet,
     /// so it knows no users.</exception>
     ValueTask<string?> RequireUserAsync(CancellationToken cancellationToken = default);
 

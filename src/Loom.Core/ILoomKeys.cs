@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// The reads and writes of keys. A store has them, and so has a <see cref="FencedStore"/>, whose writes also need its

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Leases, as etcd's: a key that is put with a lease is deleted when the lease ends, by revocation or because it was
@@ -38,7 +38,7 @@ public interface ILoomLeases
     /// <summary>
     /// Renews a lease: it has its whole time to live again from the moment at which the log took the renewal in. One
     /// that is due and has not ended yet is renewed as well. What many callers of this member ask for at a time goes
-    /// into the log together. A lease that is not there is a response, not an error: <see cref="LeaseRenewal.Lives"/> is
+    /// into the log together. A lease that is not there is a response, not an error: <see cref="LeaseRenewal.Exists"/> is
     /// false then, and its keys are gone.
     /// </summary>
     /// <remarks>
@@ -50,7 +50,7 @@ public interface ILoomLeases
     /// <summary>
     /// A lease as it is, linearizable: what was granted, renewed, revoked or put before the call is in it.
     /// </summary>
-    ValueTask<LeaseState> TimeToLiveAsync(long id, bool keys = false, CancellationToken cancellationToken = default);
+    ValueTask<LeaseState> GetAsync(long id, bool keys = false, CancellationToken cancellationToken = default);
 
     /// <summary>All leases, linearizable, the one due next first.</summary>
     ValueTask<LeaseList> ListAsync(CancellationToken cancellationToken = default);

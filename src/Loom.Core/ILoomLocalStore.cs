@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A store whose data is in this process, so it also reads without waiting: a member or an observer.</summary>
 public interface ILoomLocalStore : ILoomStore

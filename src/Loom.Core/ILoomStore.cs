@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// One consistent, replicated key-value store. Records, jobs and locks need only this interface.
@@ -44,9 +44,9 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// <see cref="LoomErrorCode.NewEpoch"/> (<see cref="WatchCompactedException"/>:
     /// read the keys again and begin after that revision), <see cref="LoomErrorCode.WatchLost"/> (what was delivered
     /// may have been wrong), <see cref="LoomErrorCode.Stopped"/> or
-    /// <see cref="LoomErrorCode.Failed"/> (go on at another member); cancelling ends it with
+    /// <see cref="LoomErrorCode.MemberFailed"/> (go on at another member); cancelling ends it with
     /// <see cref="OperationCanceledException"/>. A replica that is cut off delivers nothing until it is back: ask
-    /// <see cref="WatchQuery.Progress"/> to tell silence from that.
+    /// <see cref="WatchQuery.IncludeProgress"/> to tell silence from that.
     /// </remarks>
     /// <exception cref="LoomException">At once: the query can never work, or this member serves none.</exception>
     IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default);

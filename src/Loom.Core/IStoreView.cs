@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>The leases of a replica or a client. A decorator that passes them on shows which store it wraps.</summary>
 internal interface IStorePart

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Reads several ranges at one revision. Through a client that is one request, if they fit into one.</summary>
 internal static class RangeBatch

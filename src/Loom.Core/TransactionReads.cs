@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using Loom.Store.Transactions;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// The reads of one run of a transaction's function. All see the revision of the first one, and the function's own
@@ -320,7 +320,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             if (!at.IsImplied)
             {
                 bool remembers = source == store && store is not ILoomLocalStore && !fetches[i].KeysOnly;
-                Protect(merges[i].Seen(results[i]), results[i].Pairs, remembers);
+                Protect(merges[i].Seen(results[i]), results[i].KeyValues, remembers);
             }
 
             results[i] = merges[i].ResultOf(results[i], Revision);
@@ -333,8 +333,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         new()
         {
             Revision = new Revision(Revision),
-            Pairs = pairs,
-            Count = pairs.Length,
+            KeyValues = pairs,
+            TotalCount = pairs.Length,
         };
 
     /// <summary>Of first reads that run side by side, one sets the revision. The others read again at that one.</summary>

@@ -1,6 +1,6 @@
+using Loom;
 using Loom.Extensions;
 using Loom.Extensions.Caching;
-using Loom.Store;
 using Medallion.Threading;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -47,7 +47,7 @@ public static class LoomBuilderExtensions
         services.AddSingleton(provider => new StoreCache(
             builder.GetStore(provider),
             prefix,
-            options.Reads,
+            options.ReadConsistency,
             ClockOf(builder.GetStore(provider), provider),
             LogOf(provider)
         ));

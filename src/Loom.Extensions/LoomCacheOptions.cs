@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.Extensions;
 
 /// <summary>Settings of the distributed cache.</summary>
@@ -10,5 +8,5 @@ public sealed class LoomCacheOptions
     /// set, as sessions need. That takes a round trip to the leader. <see cref="ReadConsistency.Local"/> needs no network
     /// and no quorum, and may return an entry that another server has replaced or removed.
     /// </summary>
-    public ReadConsistency Reads { get; set; } = ReadConsistency.Linearizable;
+    public ReadConsistency ReadConsistency { get; set; } = ReadConsistency.Linearizable;
 }

@@ -1,5 +1,5 @@
+using Loom;
 using Loom.Extensions.DataProtection;
-using Loom.Store;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

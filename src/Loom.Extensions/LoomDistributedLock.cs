@@ -1,4 +1,3 @@
-using Loom.Store;
 using Medallion.Threading;
 
 #pragma warning disable RS0030 // IDistributedLock has synchronous members, and only those block.

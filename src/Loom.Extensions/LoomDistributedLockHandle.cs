@@ -1,4 +1,3 @@
-using Loom.Store;
 using Medallion.Threading;
 
 #pragma warning disable RS0030 // IDisposable has synchronous members, and only those block.
@@ -6,7 +5,7 @@ namespace Loom.Extensions;
 
 /// <summary>
 /// A lock that is held. Its lease is renewed until the handle is disposed of, however long that takes. A process that was
-/// paused may have lost the lock without knowing: write through <see cref="Store"/>, and give <see cref="Fence"/> to other
+/// paused may have lost the lock without knowing: write through <see cref="Fenced"/>, and give <see cref="FencingToken"/> to other
 /// systems.
 /// </summary>
 public sealed class LoomDistributedLockHandle : IDistributedSynchronizationHandle
@@ -22,10 +21,10 @@ public sealed class LoomDistributedLockHandle : IDistributedSynchronizationHandl
     internal LoomDistributedLockHandle(LockHandle hold)
     {
         this.hold = hold;
-        passesOn = hold.Lost.Register(lost.Cancel);
+        passesOn = hold.LostToken.Register(lost.Cancel);
     }
 
-    /// <summary>Cancelled when the lock is lost, as <see cref="LockHandle.Lost"/> is. A release does not cancel it.</summary>
+    /// <summary>Cancelled when the lock is lost, as <see cref="LockHandle.LostToken"/> is. A release does not cancel it.</summary>
     /// <exception cref="ObjectDisposedException">The lock was released.</exception>
     public CancellationToken HandleLostToken
     {
@@ -37,10 +36,10 @@ public sealed class LoomDistributedLockHandle : IDistributedSynchronizationHandl
     }
 
     /// <summary>The fencing token: greater than that of every earlier holder of this lock.</summary>
-    public FencingToken Fence => hold.Token;
+    public FencingToken FencingToken => hold.FencingToken;
 
     /// <summary>Writes that fail with <see cref="FenceLostException"/> once the lock is lost or released.</summary>
-    public FencedStore Store => hold.Store;
+    public FencedStore Fenced => hold.Fenced;
 
     /// <summary>Releases the lock. If the cluster cannot be reached, the lock ends with its lease. Never throws.</summary>
     public ValueTask DisposeAsync()

@@ -1,4 +1,3 @@
-using Loom.Store;
 using Medallion.Threading;
 
 namespace Loom.Extensions;

@@ -1,8 +1,8 @@
+using Loom;
 using Loom.Orleans;
 using Loom.Orleans.Membership;
 using Loom.Orleans.Reminders;
 using Loom.Orleans.Storage;
-using Loom.Store;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;

@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.Orleans;
 
 /// <summary>Silos that start together may have to form Loom's cluster first.</summary>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>What is known of a write that failed.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<WriteOutcome>))]

@@ -1,7 +1,6 @@
 using System.Net;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Loom.Store;
 using Loom.Store.Model;
 
 namespace Loom.S3;

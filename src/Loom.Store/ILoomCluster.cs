@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// The members and the settings of the running cluster, and how they change. Any member takes the calls. Each returns
@@ -11,7 +11,7 @@ namespace Loom.Store;
 /// A change takes place in one step, however many members it concerns: the majorities of the voters before and after
 /// decide until it is committed. A call whose outcome is unknown may be made again, and never takes effect twice.
 /// If the first <see cref="AddAsync"/> or <see cref="RemoveAsync"/> took effect, the second is refused with
-/// <see cref="LoomErrorCode.BadMember"/>. <see cref="Members"/> then shows the result.
+/// <see cref="LoomErrorCode.InvalidMember"/>. <see cref="Members"/> then shows the result.
 /// Errors: <see cref="MembershipException"/> where the cluster refuses the change, with the reason; nothing is changed
 /// then. <see cref="LoomException"/> as for a write.
 /// Later versions may add members to this interface.

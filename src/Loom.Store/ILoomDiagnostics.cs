@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What happened in the cluster: its events, who changed what, and where the time of writes went.</summary>
 /// <remarks>Later versions may add members to this interface.</remarks>
@@ -50,7 +50,7 @@ public interface ILoomDiagnostics
     /// <param name="count">How many writes at most: 1 to 100.</param>
     /// <param name="within">How far to look back: more than zero, and at most the default of one hour.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken, StateAwaited.</exception>
+    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken, NotInitialized.</exception>
     Task<SlowWrites> SlowestWritesAsync(
         int count = 10,
         TimeSpan? within = null,

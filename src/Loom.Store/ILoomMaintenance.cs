@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// An operator's calls: compaction, hashes, alarms and backups. "This replica" is the member that serves the call.

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A replica in this process, with the calls of an operator. Every member of the cluster, standbys too,

@@ -6,7 +6,7 @@ using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.State;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>The calls of <see cref="ILoomAuth"/> for one caller.</summary>
 internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth

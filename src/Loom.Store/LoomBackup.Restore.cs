@@ -6,7 +6,7 @@ using Loom.Store.Mvcc;
 using Loom.Store.Snapshots;
 using Loom.Store.State;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <content>Backups into data directories.</content>
 public static partial class LoomBackup

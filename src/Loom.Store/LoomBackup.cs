@@ -1,7 +1,7 @@
 using Loom.Store.Backups;
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>Backups as files: written so that what has the name is whole and on the disk, and verified.</summary>
 public static partial class LoomBackup

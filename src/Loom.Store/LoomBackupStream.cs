@@ -4,7 +4,7 @@ using Loom.Store.Model;
 using Loom.Store.Snapshots;
 using Loom.Store.State;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// A backup of a replica, to be read once from begin to end: an archive (docs/contribute/data-files.md) of the state at

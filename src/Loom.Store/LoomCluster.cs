@@ -7,7 +7,7 @@ using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Replica;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>The calls of <see cref="ILoomCluster"/> for one caller.</summary>
 internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
@@ -59,7 +59,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
             .ConfigureAwait(false);
         return after.Find(id)
             ?? throw new LoomException(
-                LoomErrorCode.BadMember,
+                LoomErrorCode.InvalidMember,
                 $"The new member {id} was removed again by another call."
             );
     }

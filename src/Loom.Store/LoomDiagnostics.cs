@@ -1,6 +1,6 @@
 using Loom.Store.Access;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>The calls of <see cref="ILoomDiagnostics"/> for one caller.</summary>
 internal sealed class LoomDiagnostics(CallerAccess access) : ILoomDiagnostics

@@ -6,7 +6,7 @@ using Loom.Store.Replica;
 using Loom.Store.State;
 using Loom.Store.Watch;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What <c>loom import</c> asks of a member. The caller must be root.</summary>
 internal sealed class LoomImport(CallerAccess access)
@@ -75,9 +75,9 @@ internal sealed class LoomImport(CallerAccess access)
             RecordKey at = default;
             foreach (WatchEvent change in found.Select(one => one.Plain))
             {
-                long main = change.Pair.ModRevision.Number;
+                long main = change.KeyValue.ModRevision.Number;
                 at = new(main, main == at.Main ? at.Sub + 1 : 0);
-                HistoryHash.Append(ref sum, at, change.Pair, change.Kind == WatchEventKind.Delete);
+                HistoryHash.Append(ref sum, at, change.KeyValue, change.Kind == WatchEventKind.Delete);
             }
         }
 

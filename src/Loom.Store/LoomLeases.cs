@@ -8,7 +8,7 @@ using Loom.Store.Model;
 using Loom.Store.Replica;
 using Loom.Store.State;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>The calls of <see cref="ILoomLeases"/> for one caller.</summary>
 internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
@@ -66,7 +66,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
             : RenewUnknownAsync(id, cancellationToken);
     }
 
-    public async ValueTask<LeaseState> TimeToLiveAsync(
+    public async ValueTask<LeaseState> GetAsync(
         long id,
         bool keys = false,
         CancellationToken cancellationToken = default
@@ -94,7 +94,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
                 Id = id,
                 Exists = true,
                 Remaining = TimeSpan.FromSeconds(lease.RemainingSeconds(now)),
-                Granted = TimeSpan.FromSeconds(lease.GrantedSeconds),
+                TimeToLive = TimeSpan.FromSeconds(lease.GrantedSeconds),
                 Keys = keys ? [.. attached] : [],
             }
             : new LeaseState

@@ -4,7 +4,7 @@ using Loom.Store.Commands;
 using Loom.Store.Maintenance;
 using Loom.Store.Replica;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>The maintenance calls of one caller.</summary>
 internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance

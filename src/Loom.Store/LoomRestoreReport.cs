@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What a restore did, or would do.</summary>
 public sealed record LoomRestoreReport

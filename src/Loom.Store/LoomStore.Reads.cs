@@ -2,9 +2,10 @@ using System.Buffers;
 using Loom.Store.Access;
 using Loom.Store.Model;
 using Loom.Store.Reads;
+using Loom.Store.Replica;
 using Loom.Store.State;
 
-namespace Loom.Store;
+namespace Loom;
 
 // Reads of the local replica, after a wait for what the consistency promises. Inside the function of a transaction,
 // they go through that transaction and wait for nothing: its commit finds a stale read out (X2).
@@ -17,7 +18,7 @@ public sealed partial class LoomStore
 
         // To check a caller, the revision of what was read must be known: a range tells it.
         return caller.Trusts && TransactionReads.Current is null ? caller.Replica.Reads.Get(key)
-            : Range(new RangeQuery(KeyRange.Single(key))).Pairs is [{ } pair] ? pair
+            : Range(new RangeQuery(KeyRange.Single(key))).KeyValues is [{ } pair] ? pair
             : null;
     }
 
@@ -51,7 +52,7 @@ public sealed partial class LoomStore
         {
             RangeResult read = await RangeAsync(KeyRange.Single(key), consistency, cancellationToken)
                 .ConfigureAwait(false);
-            return read.Pairs is [{ } pair] ? pair : null;
+            return read.KeyValues is [{ } pair] ? pair : null;
         }
 
         await Access
@@ -115,7 +116,7 @@ public sealed partial class LoomStore
         return TransactionReads.Current?.Pin(this, now) ?? now;
     }
 
-    /// <inheritdoc cref="Replica.StoreReplica.ConfirmAsync"/>
+    /// <inheritdoc cref="StoreReplica.ConfirmAsync"/>
     internal ValueTask ConfirmAsync(CancellationToken cancellationToken) => Replica.ConfirmAsync(cancellationToken);
 
     /// <summary>

@@ -4,7 +4,7 @@ using Loom.Store.Apply;
 using Loom.Store.Model;
 using Loom.Store.Transactions;
 
-namespace Loom.Store;
+namespace Loom;
 
 // Watches of what this replica applies.
 public sealed partial class LoomStore

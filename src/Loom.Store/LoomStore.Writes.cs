@@ -4,7 +4,7 @@ using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Reads;
 
-namespace Loom.Store;
+namespace Loom;
 
 // Writes: each becomes a command, and the result of the state machine a response.
 public sealed partial class LoomStore
@@ -47,7 +47,7 @@ public sealed partial class LoomStore
             ?? new DeleteResult
             {
                 Revision = new Revision(response.Outcome.Revision),
-                Deleted = response.Outcome.Extra,
+                DeletedCount = response.Outcome.Extra,
                 Deduplicated = true,
             };
     }

@@ -3,8 +3,9 @@ using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Model;
 using Loom.Store.Replica;
+using Loom.Store.State;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A replica of the store inside this process. <c>OpenAsync</c> returns it ready; disposing transfers leadership,
@@ -43,7 +44,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     /// everything when this returns; a member of a larger cluster waits for its peers call by call, so members may be
     /// started in any order. One that was here before serves local reads at once; one that has no state yet, because
     /// its cluster has not formed or its directory was emptied, refuses them with
-    /// <see cref="LoomErrorCode.StateAwaited"/> until it has: <see cref="ReadBarrierAsync"/> waits for that, up to
+    /// <see cref="LoomErrorCode.NotInitialized"/> until it has: <see cref="ReadBarrierAsync"/> waits for that, up to
     /// <see cref="LoomOptions.RequestTimeout"/>.
     /// </summary>
     /// <exception cref="LoomException"><see cref="LoomErrorCode.CannotOpen"/> or
@@ -150,7 +151,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
 
     (string Name, long Rights)? IStoreView.FindUser()
     {
-        State.AuthState users = Access.Auth.State;
+        AuthState users = Access.Auth.State;
         return (users.IsEnabled ? Access.NameIn(users) : "") is { } name ? (name, users.Revision) : null;
     }
 

@@ -19,7 +19,7 @@ using Loom.Store.Tracing;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Opens the replica of a store: the machine, its records on FASTER in <c>DataDirectory/records</c> (the newest checkpoint;
@@ -201,9 +201,8 @@ internal static class LoomStoreFactory
         failure switch
         {
             IOException or UnauthorizedAccessException => failure,
-            RaftException { Code: RaftErrorCode.Failed } or LoomException { Code: LoomErrorCode.Failed } => FileFailure(
-                failure.InnerException
-            ),
+            RaftException { Code: RaftErrorCode.Failed } or LoomException { Code: LoomErrorCode.MemberFailed } =>
+                FileFailure(failure.InnerException),
             _ => null,
         };
 

@@ -2,7 +2,7 @@ using Loom.Store.Access;
 using Loom.Store.Model;
 using Loom.Store.Watch;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Many watches with one reader, as one stream of etcd's API has them. Watches may be added and removed from any
@@ -298,7 +298,7 @@ internal sealed class LoomWatchStream(WatchHub hub, Action requireService, Calle
         }
 
         offered = null;
-        next = new(null, new WatchBatch(new Revision(markAt), []) { Current = new Revision(markAt) });
+        next = new(null, new WatchBatch(new Revision(markAt), []) { StoreRevision = new Revision(markAt) });
         markAt = --marks == 0 ? 0 : markAt;
         return true;
     }

@@ -4,7 +4,7 @@ using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// What an observer's store does before it follows another history (H3). Its state may be the only copy of the newest

@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// What "ready" means for <c>/readyz</c>, for the health check <c>loom-ready</c> and for the hello of a client.

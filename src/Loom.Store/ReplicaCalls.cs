@@ -1,8 +1,9 @@
 using Loom.Raft;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
+using Loom.Store.Replica;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>What Loom's own layers need of a store beside its public interfaces.</summary>
 internal static class ReplicaCalls
@@ -15,7 +16,7 @@ internal static class ReplicaCalls
     public static LoomWatchStream OpenWatches(this ILoomReplica store) => ((LoomStore)store).OpenWatches();
 
     /// <inheritdoc cref="LoomStore.For"/>
-    public static ILoomReplica For(this ILoomReplica store, Replica.ClientWrite write) => ((LoomStore)store).For(write);
+    public static ILoomReplica For(this ILoomReplica store, ClientWrite write) => ((LoomStore)store).For(write);
 
     public static LoomImport Import(this ILoomReplica store) => ((LoomStore)store).Import;
 
@@ -40,7 +41,7 @@ internal static class ReplicaCalls
         {
             return await store.Auth.RequireUserAsync(token).ConfigureAwait(false);
         }
-        catch (LoomException unknown) when (unknown.Code == LoomErrorCode.StateAwaited)
+        catch (LoomException unknown) when (unknown.Code == LoomErrorCode.NotInitialized)
         {
             return null;
         }
@@ -52,7 +53,7 @@ internal static class ReplicaCalls
     /// </summary>
     public static async ValueTask ReachAsync(this ILoomReplica store, Revision revision, CancellationToken token)
     {
-        Replica.StoreReplica replica = ((LoomStore)store).Replica;
+        StoreReplica replica = ((LoomStore)store).Replica;
         if (replica.Machine.Revision < revision.Number)
         {
             await store.Auth.RequireUserAsync(token).ConfigureAwait(false);
@@ -64,10 +65,10 @@ internal static class ReplicaCalls
     public static Raft.Model.Lineage? Lineage(this ILoomReplica store) =>
         store is LoomStore own ? own.Replica.Lineage : Raft.Model.Lineage.Empty;
 
-    /// <inheritdoc cref="Replica.StoreReplica.Load"/>
+    /// <inheritdoc cref="StoreReplica.Load"/>
     public static LoadReport RecentLoad(this ILoomReplica store) => store is LoomStore own ? own.Replica.Load : default;
 
-    /// <inheritdoc cref="Replica.StoreReplica.Inspector"/>
+    /// <inheritdoc cref="StoreReplica.Inspector"/>
     public static MemberInspector? Inspector(this ILoomReplica store) =>
         (store as LoomStore)?.Replica.Inspector as MemberInspector;
 

@@ -3,7 +3,7 @@ using Loom.Store.Backups;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// What backups mean for a member that starts without data: it is restored from <see cref="LoomOptions.RestoreFrom"/>, or it

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>What a stream of watches gives.</summary>
 /// <param name="Watch">The watch, by the id that it was added under; null: all of them (a mark of progress that was

@@ -1,4 +1,3 @@
-using Loom.Store;
 using Loom.Testing.Cluster;
 
 namespace Loom.Testing;

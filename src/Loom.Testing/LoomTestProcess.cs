@@ -1,4 +1,3 @@
-using Loom.Store;
 using Loom.Store.Replica;
 using Loom.Testing.Clock;
 

@@ -1,4 +1,3 @@
-using Loom.Store;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Loom.Testing;

@@ -1,5 +1,4 @@
 using Loom.Client.Tests.Support;
-using Loom.Store;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
@@ -19,7 +18,7 @@ internal sealed class BurstTests
         );
         Task Call(int number) =>
             !adds ? client.UpdateAsync<int>("n", n => n + 1).AsTask()
-            : number % 2 == 0 ? client.AddAsync("n", 1).AsTask()
+            : number % 2 == 0 ? client.IncrementAsync("n", 1).AsTask()
             : client.PutAsync("n", 1).AsTask();
         Task[] calls = [.. Enumerable.Range(0, 2000).Select(Call)];
 
@@ -39,7 +38,7 @@ internal sealed class BurstTests
         string key = $"{Guid.NewGuid():N}";
 
         await Task.WhenAll(
-            client.AddAsync(key, 1).AsTask(),
+            client.IncrementAsync(key, 1).AsTask(),
             client.PutAsync(key, 5).AsTask(),
             client.DeleteAsync(KeyRange.Single(key)).AsTask()
         );
@@ -68,10 +67,10 @@ internal sealed class BurstTests
                         calls.Add(map.UpdateAsync(key, old => old + 1).AsTask());
                     }
 
-                    calls.Add(client.AddAsync(name + "/sum", 1).AsTask());
+                    calls.Add(client.IncrementAsync(name + "/sum", 1).AsTask());
                     calls.Add(client.CommitAsync(t => t.Put(map, 200, 1).Delete(map, -1)).AsTask());
                     calls.Add(client.CommitAsync(async t => await t.Query(byValue.EqualTo(7)).CountAsync()).AsTask());
-                    calls.Add(byValue.All().PageAsync(10).AsTask());
+                    calls.Add(byValue.All().ToPageAsync(10).AsTask());
                     calls.Add(client.PutAsync(name + "/brief", 1, TimeSpan.FromHours(1)).AsTask());
                     calls.Add(FirstAsync(client.WatchAsync(name + "/watched"), 1));
                     calls.Add(client.PutAsync(name + "/watched", 1).AsTask());
@@ -100,8 +99,8 @@ internal sealed class BurstTests
         await Task.WhenAll(Enumerable.Range(1, 119).Select(key => map.PutAsync(key, key).AsTask()));
 
         int before = server.Calls;
-        LoomPage<int, int> first = await backwards.All().PageAsync(50);
-        LoomPage<int, int> second = await backwards.All().PageAsync(50, first.Next);
+        LoomPage<int, int> first = await backwards.All().ToPageAsync(50);
+        LoomPage<int, int> second = await backwards.All().ToPageAsync(50, first.NextCursor);
         Assert.That(server.Calls - before, Is.EqualTo(4));
         Assert.That(
             first.Records.Concat(second.Records).Select(record => record.Key),
@@ -109,7 +108,7 @@ internal sealed class BurstTests
         );
 
         before = server.Calls;
-        Assert.That((await map.All().PageAsync(50)).Records, Has.Count.EqualTo(50));
+        Assert.That((await map.All().ToPageAsync(50)).Records, Has.Count.EqualTo(50));
         Assert.That(server.Calls - before, Is.EqualTo(1));
     }
 
@@ -140,7 +139,7 @@ internal sealed class BurstTests
         }
 
         Assert.That(
-            (await byValue.All().PageAsync(50)).Records.Select(record => record.Key),
+            (await byValue.All().ToPageAsync(50)).Records.Select(record => record.Key),
             Is.EqualTo(Enumerable.Range(0, 40))
         );
     }

@@ -1,6 +1,5 @@
 using Loom.Client.Calls;
 using Loom.Client.Tests.Support;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
@@ -49,7 +48,7 @@ internal sealed class ConnectionTests
         relay.Break();
         await home.Store.PutAsync(key, Bytes("2"));
 
-        Assert.That((await events).Select(one => Text(one.Pair.Value)), Is.EqualTo(["1", "2"]));
+        Assert.That((await events).Select(one => Text(one.KeyValue.Value)), Is.EqualTo(["1", "2"]));
     }
 
     [Test]
@@ -120,7 +119,7 @@ internal sealed class ConnectionTests
             async () => await client.PutAsync(NewKey(), Bytes("2")),
             Throws.InstanceOf<LoomException>().With.Message.Contains("another cluster")
         );
-        await RefusedAsync(LoomErrorCode.OtherCluster, async () => await client.GetInfoAsync());
+        await RefusedAsync(LoomErrorCode.ClusterMismatch, async () => await client.GetInfoAsync());
         Assert.That(stranger.Store.Status.Keys, Is.Zero);
     }
 

@@ -1,5 +1,4 @@
 using Loom.Client.Tests.Support;
-using Loom.Store;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 

@@ -1,4 +1,3 @@
-using Loom.Store;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
@@ -64,7 +63,7 @@ internal sealed class FailoverTests
         await client.DeleteAsync("n");
         List<WatchEvent> events = await watched.WaitAsync(Wait.Timeout);
         Assert.That(
-            events.Select(one => (Text(one.Pair.Value), one.Pair.Version)),
+            events.Select(one => (Text(one.KeyValue.Value), one.KeyValue.Version)),
             Is.EqualTo(Enumerable.Range(1, (int)count).Select(i => ($"{i}", (long)i)))
         );
     }

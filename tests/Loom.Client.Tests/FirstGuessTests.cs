@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Loom.Store;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -46,7 +45,7 @@ internal sealed class FirstGuessTests
         JobDetails job = (await jobs.GetAsync((await jobs.EnqueueAsync(pear)).Id))!;
 
         IEnumerable<ReadOnlyMemory<byte>> stored = (await store.RangeAsync(KeyRange.Prefix(name)))
-            .Pairs.Select(pair => pair.Value)
+            .KeyValues.Select(pair => pair.Value)
             .Append(job.Payload);
         Assert.That(stored.Select(Support.Steps.Text), Is.EqualTo(Enumerable.Repeat("""{"name":"pear"}""", 4)));
         Assert.That(job.GetPayload<Item>(), Is.EqualTo(pear));

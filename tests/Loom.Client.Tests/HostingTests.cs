@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Loom.Store;
 using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
@@ -52,9 +51,9 @@ internal sealed class HostingTests
         CancellationToken ct = CancellationToken.None;
 
         // on the page
-        // using Loom.Store;
+        // using Loom;
         await using LoomClient store = new(new LoomClientOptions { Endpoints = endpoints, Datacenter = "east" });
-        long visits = await store.AddAsync("visits", 1, ct);
+        long visits = await store.IncrementAsync("visits", 1, ct);
         await new LoomJobs(store, "mail").EnqueueAsync("ann@example.com", new() { Kind = "welcome" }, ct);
         // end
 

@@ -1,5 +1,4 @@
 using Loom.Client.Tests.Support;
-using Loom.Store;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests;
@@ -41,14 +40,14 @@ internal sealed class RightsTests
         await root.PutAsync("leased", "s", lease);
 
         Revision at = await ann.PutAsync("ann/a", "1");
-        Assert.That(await ann.AddAsync("ann/count", 1), Is.EqualTo(1));
+        Assert.That(await ann.IncrementAsync("ann/count", 1), Is.EqualTo(1));
         Func<Task>[] forbidden =
         [
             .. CallsOn(ann),
             async () => await ann.CommitAsync(t => t.When(Conditions.Value("secret") == "s").Put("ann/b", "1")),
             async () => await ann.CommitAsync(t => t.Put("ann/b", "1").Get("secret")),
             async () => await ann.Leases.RevokeAsync(lease),
-            async () => await ann.Leases.TimeToLiveAsync(lease, keys: true),
+            async () => await ann.Leases.GetAsync(lease, keys: true),
             async () => await ann.Auth.GrantRoleAsync("ann", "root"),
             async () => await ann.Auth.RequireRootAsync(),
             async () => await ann.CompactAsync(at),
@@ -91,12 +90,12 @@ internal sealed class RightsTests
     [Test]
     public async Task A_view_has_the_rights_of_its_token_although_it_shares_the_session_of_root()
     {
-        ILoomStore ann = root.As(LoomIdentity.OfToken((await root.Auth.AuthenticateAsync("ann", "pw")).Text));
+        ILoomStore ann = root.As(LoomIdentity.FromToken((await root.Auth.AuthenticateAsync("ann", "pw")).Text));
 
         await ann.PutAsync("ann/view", "1");
 
         await RefusedAsync(LoomErrorCode.PermissionDenied, async () => await ann.PutAsync("secret", "x"));
-        Assert.That(() => root.As(LoomIdentity.OfUser("ann")), Throws.ArgumentException);
+        Assert.That(() => root.As(LoomIdentity.FromUser("ann")), Throws.ArgumentException);
     }
 
     [Test]

@@ -5,7 +5,6 @@ using Loom.Client.Protos;
 using Loom.Client.Tests.Support;
 using Loom.Raft;
 using Loom.Raft.Sessions;
-using Loom.Store;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
@@ -42,7 +41,7 @@ internal sealed class SessionTests : IDisposable
 
         Assert.That((put.Deduplicated, put.Revision, pair.Version), Is.EqualTo((true, pair.ModRevision, 1L)));
         Assert.That((swap.Deduplicated, swap.Succeeded), Is.EqualTo((true, true)));
-        Assert.That((delete.Deduplicated, delete.Deleted), Is.EqualTo((true, 1L)));
+        Assert.That((delete.Deduplicated, delete.DeletedCount), Is.EqualTo((true, 1L)));
     }
 
     [Test]

@@ -1,7 +1,6 @@
 using System.Reflection;
 using Loom.Raft;
 using Loom.Server.Errors;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 

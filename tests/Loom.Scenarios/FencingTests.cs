@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Loom.Scenarios.Processes;
-using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -128,7 +127,7 @@ public sealed class FencingTests
                 store.Range(new RangeQuery(KeyRange.All));
                 return;
             }
-            catch (LoomException exception) when (exception.Code == LoomErrorCode.StateAwaited && i < 600)
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.NotInitialized && i < 600)
             {
                 await Task.Delay(50);
             }
@@ -285,12 +284,12 @@ public sealed class FencingTests
             {
                 foreach (WatchEvent change in batch.Events)
                 {
-                    string[] words = Encoding.UTF8.GetString(change.Pair.Value.Span).Split(' ');
+                    string[] words = Encoding.UTF8.GetString(change.KeyValue.Value.Span).Split(' ');
                     lock (writes)
                     {
                         writes.Add(
                             new Write(
-                                change.Pair.ModRevision.Number,
+                                change.KeyValue.ModRevision.Number,
                                 long.Parse(words[0], CultureInfo.InvariantCulture),
                                 words[1]
                             )

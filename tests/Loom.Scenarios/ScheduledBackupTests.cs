@@ -2,7 +2,6 @@ using System.Globalization;
 using Google.Protobuf;
 using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Processes;
-using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
 

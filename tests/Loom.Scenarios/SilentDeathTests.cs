@@ -2,7 +2,6 @@ using Grpc.Core;
 using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Histories;
 using Loom.Scenarios.Processes;
-using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
 

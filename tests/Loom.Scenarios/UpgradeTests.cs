@@ -3,7 +3,6 @@ using Loom.Client.Protos.Etcd;
 using Loom.Raft.Model;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
-using Loom.Store;
 using Loom.Store.Inspection;
 using Loom.TestNodes;
 using Loom.TestSupport;

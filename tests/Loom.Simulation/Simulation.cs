@@ -5,7 +5,6 @@ using Loom.Simulation.Checkers;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
-using Loom.Store;
 
 namespace Loom.Simulation;
 
@@ -461,7 +460,7 @@ internal sealed class Simulation
         {
             List<Effect> effects = [];
             Dictionary<int, long> now = [];
-            foreach (KeyValue pair in member.Range(new RangeQuery(all) { Revision = new Revision(revision) }).Pairs)
+            foreach (KeyValue pair in member.Range(new RangeQuery(all) { Revision = new Revision(revision) }).KeyValues)
             {
                 int key = Workload.KeyOf(pair.Key.Span);
                 now[key] = pair.ModRevision.Number;

@@ -63,7 +63,10 @@ internal sealed class DisposedStoreTests
 
         await store.DisposeAsync();
 
-        await Assert.ThatAsync(() => Task.Delay(Timeout, hold.Lost), Throws.InstanceOf<OperationCanceledException>());
+        await Assert.ThatAsync(
+            () => Task.Delay(Timeout, hold.LostToken),
+            Throws.InstanceOf<OperationCanceledException>()
+        );
         await hold.DisposeAsync();
     }
 

@@ -26,11 +26,11 @@ internal sealed class EmbeddingSampleTests
 
         await using (LockHandle hold = await jobs.AcquireAsync(ct)) // waits its turn; cancelling leaves nothing behind
         {
-            while (!hold.Lost.IsCancellationRequested) // Lost: its lease was not renewed, or its key was deleted
+            while (!hold.LostToken.IsCancellationRequested) // Lost: its lease was not renewed, or its key was deleted
             {
                 // Not store.PutAsync: this write is applied only while this process holds the lock.
-                await hold.Store.PutAsync("cleanup/at", "17", ct);
-                await hold.Store.CommitAsync(
+                await hold.Fenced.PutAsync("cleanup/at", "17", ct);
+                await hold.Fenced.CommitAsync(
                     t => t.When(Conditions.Exists("cleanup/at")).Put("cleanup/by", "east1"),
                     ct
                 );
@@ -56,7 +56,7 @@ internal sealed class EmbeddingSampleTests
         DeleteResult all = await store.DeleteAsync(KeyRange.Prefix("team/"), ct); // in one revision
         // end
 
-        Assert.That((existed, all.Deleted), Is.EqualTo((true, 1)));
+        Assert.That((existed, all.DeletedCount), Is.EqualTo((true, 1)));
         RequireOnPage("delete");
     }
 
@@ -80,7 +80,7 @@ internal sealed class EmbeddingSampleTests
         await store.Auth.EnableAsync(ct);
 
         AuthToken token = await store.Auth.AuthenticateAsync("ann", "another password", ct); // counts on every member
-        ILoomReplica ann = store.As(LoomIdentity.OfToken(token.Text)); // what her request may do, and nothing else
+        ILoomReplica ann = store.As(LoomIdentity.FromToken(token.Text)); // what her request may do, and nothing else
         await ann.PutAsync("team/a", "1", ct);
         // end
 
@@ -106,16 +106,16 @@ internal sealed class EmbeddingSampleTests
         LoomElection election = new(store, "jobs/boss");
         // Waits until this process leads, and publishes a value:
         await using LockHandle lead = await election.CampaignAsync("east1"u8.ToArray(), ct);
-        LeaderSeen? seen = await election.GetLeaderAsync(cancellationToken: ct); // seen.Leader.Value: "east1"
-        await lead.ProclaimAsync("east1, draining"u8.ToArray(), ct); // a new value
-        await foreach (LeaderSeen next in election.ObserveAsync(ct)) // the leader now, and after each change
+        ElectionLeader? seen = await election.GetLeaderAsync(cancellationToken: ct); // seen.Leader.Value: "east1"
+        await lead.SetValueAsync("east1, draining"u8.ToArray(), ct); // a new value
+        await foreach (ElectionLeader next in election.ObserveAsync(ct)) // the leader now, and after each change
         {
-            Console.WriteLine(Encoding.UTF8.GetString(next.Leader.Value.Span));
+            Console.WriteLine(Encoding.UTF8.GetString(next.KeyValue.Value.Span));
             break;
         }
         // end
 
-        Assert.That(Encoding.UTF8.GetString(seen!.Leader.Value.Span), Is.EqualTo("east1"));
+        Assert.That(Encoding.UTF8.GetString(seen!.KeyValue.Value.Span), Is.EqualTo("east1"));
         RequireOnPage("election");
     }
 
@@ -212,8 +212,8 @@ internal sealed class EmbeddingSampleTests
         {
             while (true)
             {
-                await lead.Store.PutAsync("cleanup/last", lead.Token.ToString(), cancellationToken);
-                log.LogInformation("cleaned up under {Token}", lead.Token);
+                await lead.Fenced.PutAsync("cleanup/last", lead.FencingToken.ToString(), cancellationToken);
+                log.LogInformation("cleaned up under {Token}", lead.FencingToken);
                 await Task.Delay(TimeSpan.FromMinutes(1), cancellationToken);
             }
         }

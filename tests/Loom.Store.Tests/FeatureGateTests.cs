@@ -82,6 +82,6 @@ internal sealed class FeatureGateTests
             Throws
                 .InstanceOf<LoomException>()
                 .With.Property(nameof(LoomException.Code))
-                .EqualTo(LoomErrorCode.OlderMember)
+                .EqualTo(LoomErrorCode.FeatureNotSupported)
         );
 }

@@ -98,18 +98,20 @@ internal sealed class KeysSampleTests
         {
             foreach (WatchEvent change in batch.Events)
             {
-                Console.WriteLine($"{batch.Revision}: {change.Kind} {Encoding.UTF8.GetString(change.Pair.Key.Span)}");
+                Console.WriteLine(
+                    $"{batch.Revision}: {change.Kind} {Encoding.UTF8.GetString(change.KeyValue.Key.Span)}"
+                );
             }
 
             break; // to go on later, watch from batch.Revision.Next
         }
         // end
 
-        Assert.That((renewal.Lives, renewal.Id), Is.EqualTo((true, lease.Id)));
+        Assert.That((renewal.Exists, renewal.Id), Is.EqualTo((true, lease.Id)));
 
         Assert.That((here!.ModRevision, latest), Is.EqualTo((at, "100")));
         Assert.That(mine!.ModRevision, Is.EqualTo(transaction.Revision));
-        Assert.That(all.Count, Is.EqualTo(1));
+        Assert.That(all.TotalCount, Is.EqualTo(1));
         return (at, transaction);
     }
 }

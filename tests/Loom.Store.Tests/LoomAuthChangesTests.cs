@@ -58,7 +58,7 @@ internal sealed class LoomAuthChangesTests
     [TestCase(false)]
     public async Task A_watch_ends_with_the_user_who_began_it(bool byToken)
     {
-        ILoomReplica ann = byToken ? await LoginAsync("ann") : store.As(LoomIdentity.OfUser("ann"));
+        ILoomReplica ann = byToken ? await LoginAsync("ann") : store.As(LoomIdentity.FromUser("ann"));
         await using LoomWatchStream watches = ann.OpenWatches();
         watches.Add(1, new WatchQuery(KeyRange.Prefix("a/")));
         await store.Auth.AddRoleAsync("unrelated");
@@ -109,7 +109,7 @@ internal sealed class LoomAuthChangesTests
             Assert.That(++changes, Is.LessThan(50), "it reads again and again");
             store.Auth.AddRoleAsync($"r{changes}").AsTask().GetAwaiter().GetResult();
         };
-        Assert.That(ann.Range(new RangeQuery(KeyRange.Prefix("a/"))).Count, Is.EqualTo(1));
+        Assert.That(ann.Range(new RangeQuery(KeyRange.Prefix("a/"))).TotalCount, Is.EqualTo(1));
         Transaction read = new([], [new RangeOperation(new RangeQuery(KeyRange.Prefix("a/")))], []);
         Assert.That((await ann.TransactAsync(read, ReadConsistency.Local)).Succeeded, Is.True);
         time.Hook = null;
@@ -119,7 +119,7 @@ internal sealed class LoomAuthChangesTests
     [Test]
     public void A_read_older_than_its_checks_is_read_again_and_eight_times_at_most()
     {
-        CallerAccess access = new CallerAccess(store.Replica).As(LoomIdentity.OfUser("ann"));
+        CallerAccess access = new CallerAccess(store.Replica).As(LoomIdentity.FromUser("ann"));
         PublishedAuth auth = new(AuthState.Initial, 5);
         Assert.That(
             (access.MayShow(auth, new Revision(5), 8), access.MayShow(auth, new Revision(4), 7)),
@@ -240,7 +240,7 @@ internal sealed class LoomAuthChangesTests
     }
 
     private async Task<ILoomReplica> LoginAsync(string user) =>
-        store.As(LoomIdentity.OfToken((await store.Auth.AuthenticateAsync(user, Password)).Text));
+        store.As(LoomIdentity.FromToken((await store.Auth.AuthenticateAsync(user, Password)).Text));
 
     private static byte[] B(string text) => Encoding.UTF8.GetBytes(text);
 

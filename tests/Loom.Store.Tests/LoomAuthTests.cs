@@ -47,7 +47,7 @@ internal sealed class LoomAuthTests
         await ann.PutAsync(B("a/2"), B("v"));
         Assert.That(ann.Get(B("a/2"))!.Value.ToArray(), Is.EqualTo(B("v")));
         Assert.That(
-            (await ann.RangeAsync(new RangeQuery(KeyRange.Prefix("a/")), ReadConsistency.Linearizable)).Count,
+            (await ann.RangeAsync(new RangeQuery(KeyRange.Prefix("a/")), ReadConsistency.Linearizable)).TotalCount,
             Is.EqualTo(2)
         );
         await DeniedAsync(() => ann.PutAsync(B("b/1"), B("z")));
@@ -86,15 +86,15 @@ internal sealed class LoomAuthTests
             (ILoomReplica caller, LoomErrorCode code) in (IEnumerable<(ILoomReplica, LoomErrorCode)>)
                 [
                     (store.As(LoomIdentity.Anonymous), LoomErrorCode.AuthenticationRequired),
-                    (store.As(LoomIdentity.OfToken("abcdefghijklmnop.3")), LoomErrorCode.InvalidToken),
-                    (store.As(LoomIdentity.OfToken("")), LoomErrorCode.InvalidToken),
+                    (store.As(LoomIdentity.FromToken("abcdefghijklmnop.3")), LoomErrorCode.InvalidToken),
+                    (store.As(LoomIdentity.FromToken("")), LoomErrorCode.InvalidToken),
                 ]
         )
         {
             await RefusedAsync(() => caller.PutAsync(B("a/1"), B("v")), code);
             await RefusedAsync(() => caller.GetAsync(B("a/1"), ReadConsistency.Linearizable), code);
             await RefusedAsync(() => caller.Leases.GrantAsync(TimeSpan.FromSeconds(60)), code);
-            Assert.That((await caller.Leases.KeepAliveAsync(3)).Lives, Is.False);
+            Assert.That((await caller.Leases.KeepAliveAsync(3)).Exists, Is.False);
             await RefusedAsync(() => caller.Auth.ListUsersAsync(), code);
             await RefusedAsync(() => caller.ReadBarrierAsync(), code);
             await RefusedAsync(() => caller.Maintenance.HashAsync(), code);
@@ -121,7 +121,7 @@ internal sealed class LoomAuthTests
         await DeniedAsync(() =>
             ann.TransactAsync(
                 new Transaction(
-                    [new Compare(KeyRange.Single(B("b/1")), CompareTarget.Version, CompareResult.Equal)],
+                    [new Compare(KeyRange.Single(B("b/1")), CompareTarget.Version, CompareOperator.Equal)],
                     [own],
                     []
                 )
@@ -139,11 +139,13 @@ internal sealed class LoomAuthTests
             ann.TransactAsync(new Transaction([], [own], [new NestedOperation(new Transaction([], [], [foreign]))]))
         );
         await DeniedAsync(() =>
-            ann.TransactAsync(new Transaction([], [own, new PutOperation(B("w"), B("v")) { PreviousValue = true }], []))
+            ann.TransactAsync(
+                new Transaction([], [own, new PutOperation(B("w"), B("v")) { IncludePrevious = true }], [])
+            )
         );
         await DeniedAsync(() =>
             ann.TransactAsync(
-                new Transaction([], [own, new DeleteOperation(KeyRange.Single(B("w"))) { PreviousValues = true }], [])
+                new Transaction([], [own, new DeleteOperation(KeyRange.Single(B("w"))) { IncludePrevious = true }], [])
             )
         );
         await DeniedAsync(
@@ -157,8 +159,8 @@ internal sealed class LoomAuthTests
                 ),
             "read-only"
         );
-        await DeniedAsync(() => ann.PutAsync(new PutOperation(B("w"), B("v")) { PreviousValue = true }));
-        await DeniedAsync(() => ann.AddAsync("w", 1), "the sum would show the value");
+        await DeniedAsync(() => ann.PutAsync(new PutOperation(B("w"), B("v")) { IncludePrevious = true }));
+        await DeniedAsync(() => ann.IncrementAsync("w", 1), "the sum would show the value");
         TransactionResult done = await ann.TransactAsync(
             new Transaction([], [own, new PutOperation(B("w"), B("v"))], [new DeleteOperation(KeyRange.Prefix("a/"))])
         );
@@ -180,8 +182,8 @@ internal sealed class LoomAuthTests
                 [
                     ann,
                     store.As(LoomIdentity.Anonymous),
-                    store.As(LoomIdentity.OfToken("gone.7")),
-                    store.As(LoomIdentity.OfToken("")),
+                    store.As(LoomIdentity.FromToken("gone.7")),
+                    store.As(LoomIdentity.FromToken("")),
                 ]
         )
         {
@@ -190,7 +192,7 @@ internal sealed class LoomAuthTests
         }
 
         await ann.PutAsync(B("a/1"), B("v"));
-        Assert.That((await store.Leases.TimeToLiveAsync(lease)).Remaining, Is.GreaterThan(TimeSpan.FromSeconds(55)));
+        Assert.That((await store.Leases.GetAsync(lease)).Remaining, Is.GreaterThan(TimeSpan.FromSeconds(55)));
     }
 
     /// <summary>Who ends a lease, or adds to it, decides over the lives of its keys.</summary>
@@ -200,23 +202,19 @@ internal sealed class LoomAuthTests
         ILoomReplica ann = await LoginAsync("ann");
         long lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
         await ann.PutAsync(B("a/l"), B("v"), lease);
-        Assert.That((await ann.Leases.KeepAliveAsync(lease)).Lives, Is.True);
-        Assert.That((await ann.Leases.TimeToLiveAsync(lease, keys: true)).Keys.Count, Is.EqualTo(1));
+        Assert.That((await ann.Leases.KeepAliveAsync(lease)).Exists, Is.True);
+        Assert.That((await ann.Leases.GetAsync(lease, keys: true)).Keys.Count, Is.EqualTo(1));
         await store.PutAsync(B("b/l"), B("v"), lease);
         await DeniedAsync(() => ann.PutAsync(B("a/m"), B("v"), lease));
         await DeniedAsync(() =>
             ann.TransactAsync(new Transaction([], [], [new PutOperation(B("a/m"), B("v")) { Lease = lease }]))
         );
         await DeniedAsync(() => ann.Leases.RevokeAsync(lease));
-        await DeniedAsync(() => ann.Leases.TimeToLiveAsync(lease, keys: true));
+        await DeniedAsync(() => ann.Leases.GetAsync(lease, keys: true));
         await DeniedAsync(() => ann.Leases.ListAsync());
-        Assert.That(
-            (await ann.Leases.TimeToLiveAsync(lease)).Exists,
-            Is.True,
-            "without its keys it tells nothing of them"
-        );
+        Assert.That((await ann.Leases.GetAsync(lease)).Exists, Is.True, "without its keys it tells nothing of them");
         ILoomReplica root = await LoginAsync("root");
-        Assert.That((await root.Leases.KeepAliveAsync(lease)).Lives, Is.True);
+        Assert.That((await root.Leases.KeepAliveAsync(lease)).Exists, Is.True);
         Assert.That((await root.Leases.ListAsync()).Ids, Is.EqualTo(new[] { lease }));
         await root.Leases.RevokeAsync(lease);
     }
@@ -295,7 +293,7 @@ internal sealed class LoomAuthTests
         await timed.Auth.AddUserAsync("root", Password);
         await timed.Auth.GrantRoleAsync("root", "root");
         await timed.Auth.EnableAsync();
-        LoomIdentity shown = LoomIdentity.OfToken((await timed.Auth.AuthenticateAsync("root", Password)).Text);
+        LoomIdentity shown = LoomIdentity.FromToken((await timed.Auth.AuthenticateAsync("root", Password)).Text);
         ILoomReplica call = timed.As(shown);
         await using LoomWatchStream watches = call.OpenWatches();
         watches.Add(1, new WatchQuery(KeyRange.Single(B("a"))));
@@ -325,7 +323,7 @@ internal sealed class LoomAuthTests
         await store.Auth.ChangePasswordAsync("ann", "other");
         await RefusedAsync(() => ann.PutAsync(B("a/1"), B("v")), LoomErrorCode.InvalidToken);
         await RefusedAsync(() => store.Auth.AuthenticateAsync("ann", Password), LoomErrorCode.AuthenticationFailed);
-        ann = store.As(LoomIdentity.OfToken((await store.Auth.AuthenticateAsync("ann", "other")).Text));
+        ann = store.As(LoomIdentity.FromToken((await store.Auth.AuthenticateAsync("ann", "other")).Text));
         await ann.PutAsync(B("a/1"), B("v"));
         await store.Auth.DeleteUserAsync("ann");
         await store.Auth.AddUserAsync("ann", "other");
@@ -395,7 +393,7 @@ internal sealed class LoomAuthTests
         watches.Add(2, new WatchQuery(KeyRange.Prefix("a/")));
         await store.PutAsync(B("a/1"), B("seen"));
         WatchMessage seen = await watches.NextAsync();
-        Assert.That(seen.Batch!.Events.Single().Pair.Value.ToArray(), Is.EqualTo(B("seen")));
+        Assert.That(seen.Batch!.Events.Single().KeyValue.Value.ToArray(), Is.EqualTo(B("seen")));
         await store.Auth.RevokeRoleAsync("ann", "writer");
         await store.PutAsync(B("a/1"), B("hidden"));
         WatchMessage end = await watches.NextAsync();
@@ -524,12 +522,12 @@ internal sealed class LoomAuthTests
         bool hasState = false;
         store.Replica.Machine.HasState = () => hasState;
         ILoomReplica anonymous = store.As(LoomIdentity.Anonymous);
-        await RefusedAsync(() => NothingAsync(anonymous.Auth.RequireRootAsync()), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anonymous.Auth.AddUserAsync("x", Password), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anonymous.Maintenance.HashAsync(), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anonymous.Maintenance.OpenBackupAsync(), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anonymous.Auth.ListUsersAsync(), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anonymous.Auth.RequireUserAsync(), LoomErrorCode.StateAwaited);
+        await RefusedAsync(() => NothingAsync(anonymous.Auth.RequireRootAsync()), LoomErrorCode.NotInitialized);
+        await RefusedAsync(() => anonymous.Auth.AddUserAsync("x", Password), LoomErrorCode.NotInitialized);
+        await RefusedAsync(() => anonymous.Maintenance.HashAsync(), LoomErrorCode.NotInitialized);
+        await RefusedAsync(() => anonymous.Maintenance.OpenBackupAsync(), LoomErrorCode.NotInitialized);
+        await RefusedAsync(() => anonymous.Auth.ListUsersAsync(), LoomErrorCode.NotInitialized);
+        await RefusedAsync(() => anonymous.Auth.RequireUserAsync(), LoomErrorCode.NotInitialized);
         await anonymous.AdmitToStatusAsync(CancellationToken.None);
         hasState = true;
         await anonymous.Auth.RequireRootAsync();
@@ -544,7 +542,7 @@ internal sealed class LoomAuthTests
     }
 
     private async Task<ILoomReplica> LoginAsync(string user) =>
-        store.As(LoomIdentity.OfToken((await store.Auth.AuthenticateAsync(user, Password)).Text));
+        store.As(LoomIdentity.FromToken((await store.Auth.AuthenticateAsync(user, Password)).Text));
 
     private static Task DeniedAsync<T>(Func<ValueTask<T>> call, string why = "") =>
         RefusedAsync(call, LoomErrorCode.PermissionDenied, why);

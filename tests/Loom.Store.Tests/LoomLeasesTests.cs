@@ -51,20 +51,20 @@ internal sealed class LoomLeasesTests
         await store.PutAsync(B, B, lease: 1);
         await store.PutAsync(A, A, lease: 1);
         node.ClusterTime = 20 * Second;
-        LeaseState state = await store.Leases.TimeToLiveAsync(1, keys: true);
+        LeaseState state = await store.Leases.GetAsync(1, keys: true);
         Assert.That(
-            (state.Exists, state.Granted.TotalSeconds, state.Remaining.TotalSeconds),
+            (state.Exists, state.TimeToLive.TotalSeconds, state.Remaining.TotalSeconds),
             Is.EqualTo((true, 60.0, 39.0)),
             "a started second does not count"
         );
         Assert.That(state.Keys.Select(key => key.ToArray()), Is.EqualTo(new[] { A, B }));
-        Assert.That((await store.Leases.TimeToLiveAsync(1)).Keys, Is.Empty);
+        Assert.That((await store.Leases.GetAsync(1)).Keys, Is.Empty);
         Assert.That((await store.Leases.KeepAliveAsync(1)).TimeToLive.TotalSeconds, Is.EqualTo(60));
-        Assert.That((await store.Leases.TimeToLiveAsync(1)).Remaining.TotalSeconds, Is.EqualTo(60));
+        Assert.That((await store.Leases.GetAsync(1)).Remaining.TotalSeconds, Is.EqualTo(60));
         Assert.That(await store.Leases.RevokeAsync(1), Is.EqualTo(new Revision(4)));
         Assert.That((store.Get(A), store.Get(B)), Is.EqualTo(((KeyValue?)null, (KeyValue?)null)));
-        Assert.That((await store.Leases.TimeToLiveAsync(1)).Exists, Is.False);
-        Assert.That((await store.Leases.KeepAliveAsync(1)).Lives, Is.False);
+        Assert.That((await store.Leases.GetAsync(1)).Exists, Is.False);
+        Assert.That((await store.Leases.KeepAliveAsync(1)).Exists, Is.False);
         Assert.That(async () => await store.Leases.RevokeAsync(1), Refused(LoomErrorCode.LeaseNotFound));
     }
 
@@ -278,10 +278,10 @@ internal sealed class LoomLeasesTests
             slow: TimeSpan.Zero
         );
         Task<LeaseRenewal> lost = renewals.RenewAsync(null, 1, default);
-        Assert.That((await renewals.RenewAsync(null, 2, default)).Lives);
+        Assert.That((await renewals.RenewAsync(null, 2, default)).Exists);
         Assert.That(lost.IsCompleted, Is.False);
         gate.SetResult();
-        Assert.That((await lost).Lives);
+        Assert.That((await lost).Exists);
     }
 
     /// <summary>The retry of a renewal that was applied has lost its response (P2): it is renewed once more.</summary>
@@ -333,9 +333,9 @@ internal sealed class LoomLeasesTests
             async () => await store.Leases.GrantAsync(TimeSpan.FromSeconds(60)),
             Refused(LoomErrorCode.NoSpace)
         );
-        Assert.That((await store.Leases.KeepAliveAsync(1)).Lives, Is.True);
+        Assert.That((await store.Leases.KeepAliveAsync(1)).Exists, Is.True);
         await store.Maintenance.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(1));
-        Assert.That((await store.Leases.KeepAliveAsync(1)).Lives, Is.True, "or all would be due when it is disarmed");
+        Assert.That((await store.Leases.KeepAliveAsync(1)).Exists, Is.True, "or all would be due when it is disarmed");
         Assert.That(async () => await store.Leases.RevokeAsync(1), Refused(LoomErrorCode.CorruptAlarm));
         await store.Maintenance.DisarmAlarmAsync(AlarmKind.Corrupt, new MemberId(1));
         await store.Leases.RevokeAsync(1);

@@ -277,7 +277,7 @@ internal sealed class LoomRestoreTests
         }
     }
 
-    private static KeyValue[] Pairs(LoomStore store) => [.. store.Range(new RangeQuery(KeyRange.All)).Pairs];
+    private static KeyValue[] Pairs(LoomStore store) => [.. store.Range(new RangeQuery(KeyRange.All)).KeyValues];
 
     private static string Text(KeyValue pair) =>
         $"{Encoding.ASCII.GetString(pair.Key.Span)}={Encoding.ASCII.GetString(pair.Value.Span)} {pair.CreateRevision} {pair.ModRevision} {pair.Version} {pair.Lease}";

@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Tests;
 
@@ -24,7 +24,7 @@ internal sealed class LoomStoreTests
         {
             KeyValue? pair = await store.GetAsync(A, consistency);
             Assert.That(pair?.Value.ToArray(), Is.EqualTo("1"u8.ToArray()));
-            Assert.That((await store.RangeAsync(new RangeQuery(KeyRange.All), consistency)).Count, Is.EqualTo(1));
+            Assert.That((await store.RangeAsync(new RangeQuery(KeyRange.All), consistency)).TotalCount, Is.EqualTo(1));
         }
 
         Assert.That(store.Get(A)?.ModRevision.Number, Is.EqualTo(2));
@@ -57,7 +57,7 @@ internal sealed class LoomStoreTests
         {
             Assert.That(created.Succeeded, Is.True);
             Assert.That(again.Succeeded, Is.False);
-            Assert.That(((RangeResult)again.Results[0]).Pairs[0].Value.ToArray(), Is.EqualTo(A));
+            Assert.That(((RangeResult)again.Results[0]).KeyValues[0].Value.ToArray(), Is.EqualTo(A));
             Assert.That(third.Succeeded, Is.True);
             Assert.That(third.Revision, Is.EqualTo(new Revision(3)));
             Assert.That(third.Results, Has.Count.EqualTo(2));
@@ -113,11 +113,11 @@ internal sealed class LoomStoreTests
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         Assert.That(async () => await store.PutAsync(default, A), Refused(LoomErrorCode.EmptyKey));
         Assert.That(
-            async () => await store.PutAsync(new PutOperation(A, A) { IgnoreValue = true }),
+            async () => await store.PutAsync(new PutOperation(A, A) { KeepValue = true }),
             Refused(LoomErrorCode.ValueProvided)
         );
         Assert.That(
-            async () => await store.PutAsync(new PutOperation(A, A) { IgnoreLease = true, Lease = 1 }),
+            async () => await store.PutAsync(new PutOperation(A, A) { KeepLease = true, Lease = 1 }),
             Refused(LoomErrorCode.LeaseProvided)
         );
         Assert.That(async () => await store.DeleteAsync(KeyRange.Single("")), Refused(LoomErrorCode.EmptyKey));
@@ -152,7 +152,7 @@ internal sealed class LoomStoreTests
         await using LoomStore store = ImmediateNode.OpenStore();
         Assert.That(async () => await store.PutAsync(A, A, lease: 9), Refused(LoomErrorCode.LeaseNotFound));
         Assert.That(
-            async () => await store.PutAsync(new PutOperation(A, default) { IgnoreValue = true }),
+            async () => await store.PutAsync(new PutOperation(A, default) { KeepValue = true }),
             Refused(LoomErrorCode.KeyNotFound)
         );
         Assert.That(
@@ -187,7 +187,7 @@ internal sealed class LoomStoreTests
             Refused(LoomErrorCode.Compacted)
         );
         Assert.That(
-            store.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(3000), CountOnly = true }).Count,
+            store.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(3000), CountOnly = true }).TotalCount,
             Is.EqualTo(1500)
         );
         LoomStatus status = store.Status;
@@ -235,7 +235,7 @@ internal sealed class LoomStoreTests
     [TestCase(RaftErrorCode.Overloaded, WriteOutcome.NotApplied, LoomErrorCode.Overloaded)]
     [TestCase(RaftErrorCode.LeaderChanged, WriteOutcome.NotApplied, LoomErrorCode.LeaderChanged)]
     [TestCase(RaftErrorCode.DeadlineExceeded, WriteOutcome.Unknown, LoomErrorCode.DeadlineExceeded)]
-    [TestCase(RaftErrorCode.Failed, WriteOutcome.Unknown, LoomErrorCode.Failed)]
+    [TestCase(RaftErrorCode.Failed, WriteOutcome.Unknown, LoomErrorCode.MemberFailed)]
     public async Task Faults_of_the_node_say_what_is_known_of_the_write(
         RaftErrorCode fault,
         WriteOutcome outcome,
@@ -278,7 +278,7 @@ internal sealed class LoomStoreTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         node.Deduplicates = true;
-        PutResult put = await store.PutAsync(new PutOperation(A, A) { PreviousValue = true });
+        PutResult put = await store.PutAsync(new PutOperation(A, A) { IncludePrevious = true });
         TransactionResult transaction = await store.CommitAsync(t => t.When(Exists("a")).Put(B, B).Get(A));
         DeleteResult delete = await store.DeleteAsync(KeyRange.All);
         using (Assert.EnterMultipleScope())
@@ -293,7 +293,7 @@ internal sealed class LoomStoreTests
                 ),
                 Is.EqualTo((3L, true, true, 0))
             );
-            Assert.That((delete.Revision.Number, delete.Deleted, delete.Deduplicated), Is.EqualTo((4L, 2L, true)));
+            Assert.That((delete.Revision.Number, delete.DeletedCount, delete.Deduplicated), Is.EqualTo((4L, 2L, true)));
         }
     }
 
@@ -313,7 +313,7 @@ internal sealed class LoomStoreTests
     public async Task Transfer_without_a_target_names_the_fix()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        Assert.That(async () => await store.Cluster.TransferLeadershipAsync(), Refused(LoomErrorCode.BadMember));
+        Assert.That(async () => await store.Cluster.TransferLeadershipAsync(), Refused(LoomErrorCode.InvalidMember));
     }
 
     [Test]

@@ -48,7 +48,7 @@ internal sealed class LoomWatchTests
         await store.DeleteAsync(KeyRange.Single(A));
         await foreach (
             WatchBatch batch in store.WatchAsync(
-                new WatchQuery(KeyRange.Single(A)) { From = new Revision(2), PreviousValues = true },
+                new WatchQuery(KeyRange.Single(A)) { From = new Revision(2), IncludePrevious = true },
                 limit.Token
             )
         )
@@ -60,7 +60,7 @@ internal sealed class LoomWatchTests
                 ),
                 Is.EqualTo([null, "a", "b"])
             );
-            Assert.That((batch.Revision.Number, batch.Current.Number), Is.EqualTo((5, 5)));
+            Assert.That((batch.Revision.Number, batch.StoreRevision.Number), Is.EqualTo((5, 5)));
             break;
         }
     }
@@ -70,11 +70,11 @@ internal sealed class LoomWatchTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         IAsyncEnumerable<WatchBatch> deletes = store.WatchAsync(
-            new WatchQuery(KeyRange.All) { Puts = false, From = new Revision(1) },
+            new WatchQuery(KeyRange.All) { IncludePuts = false, From = new Revision(1) },
             limit.Token
         );
         IAsyncEnumerable<WatchBatch> puts = store.WatchAsync(
-            new WatchQuery(KeyRange.All) { Deletes = false, From = new Revision(4) },
+            new WatchQuery(KeyRange.All) { IncludeDeletes = false, From = new Revision(4) },
             limit.Token
         );
         Task<List<string>> first = TakeAsync(deletes, 1),
@@ -203,7 +203,10 @@ internal sealed class LoomWatchTests
         await store.PutAsync(B, B);
         bool isTold = false;
         await foreach (
-            WatchBatch batch in store.WatchAsync(new WatchQuery(KeyRange.Single(A)) { Progress = true }, limit.Token)
+            WatchBatch batch in store.WatchAsync(
+                new WatchQuery(KeyRange.Single(A)) { IncludeProgress = true },
+                limit.Token
+            )
         )
         {
             if (!batch.IsProgress)
@@ -245,7 +248,7 @@ internal sealed class LoomWatchTests
             message = await stream.NextAsync();
             if (message.Watch is { } id)
             {
-                counts[id] += message.Batch!.Events.Count(change => change.Pair.ModRevision.Number <= 101);
+                counts[id] += message.Batch!.Events.Count(change => change.KeyValue.ModRevision.Number <= 101);
             }
         } while (message.Watch is not null);
         Assert.That(message.Batch!.IsProgress, Is.True);
@@ -305,8 +308,8 @@ internal sealed class LoomWatchTests
             {
                 long expected = through + 1 + (i / 2);
                 if (
-                    batch.Events[i].Pair.ModRevision.Number != expected
-                    || batch.Events[i].Pair.Key.Span[^1] != 1 + (i % 2)
+                    batch.Events[i].KeyValue.ModRevision.Number != expected
+                    || batch.Events[i].KeyValue.Key.Span[^1] != 1 + (i % 2)
                 )
                 {
                     Assert.Fail($"reader {reader} got {Text(batch.Events[i])} where revision {expected} was due");
@@ -344,10 +347,10 @@ internal sealed class LoomWatchTests
 
     private static string Text(WatchEvent change)
     {
-        string key = Encoding.UTF8.GetString(change.Pair.Key.Span);
+        string key = Encoding.UTF8.GetString(change.KeyValue.Key.Span);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{change.Pair.ModRevision} {(change.Kind == WatchEventKind.Put ? $"put {key}={Encoding.UTF8.GetString(change.Pair.Value.Span)}" : $"delete {key}")}"
+            $"{change.KeyValue.ModRevision} {(change.Kind == WatchEventKind.Put ? $"put {key}={Encoding.UTF8.GetString(change.KeyValue.Value.Span)}" : $"delete {key}")}"
         );
     }
 }

@@ -60,11 +60,11 @@ internal sealed class RestartTests
         LoomStore lost = await LoomStore.OpenAsync(Options(members, 0));
         Assert.That(
             () => lost.Get(Key(0)),
-            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.StateAwaited)
+            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.NotInitialized)
         );
         Assert.That(
             () => lost.Range(new RangeQuery(KeyRange.All)),
-            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.StateAwaited)
+            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.NotInitialized)
         );
         await using LoomStore second = await LoomStore.OpenAsync(Options(members, 1));
         await using LoomStore third = await LoomStore.OpenAsync(Options(members, 2));
@@ -85,7 +85,7 @@ internal sealed class RestartTests
                 break;
             }
             catch (LoomException exception)
-                when (exception.Code == LoomErrorCode.StateAwaited && Environment.TickCount64 < deadline)
+                when (exception.Code == LoomErrorCode.NotInitialized && Environment.TickCount64 < deadline)
             {
                 await Task.Delay(5);
             }
@@ -256,7 +256,7 @@ internal sealed class RestartTests
         Assert.That(
             failure,
             Has.Property("Code")
-                .EqualTo(LoomErrorCode.Failed)
+                .EqualTo(LoomErrorCode.MemberFailed)
                 .And.Message.Contains("Read its log, repair the cause and start it again")
         );
         Assert.That(() => store.Status.Raft.Failure, Does.Contain("Input/output error").After(60_000, 10));

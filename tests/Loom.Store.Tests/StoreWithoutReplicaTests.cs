@@ -43,7 +43,7 @@ internal sealed class StoreWithoutReplicaTests
 
         Assert.That(await byAge.All().KeysAsync(), Is.EqualTo([2, 1]));
         Assert.That((await users.GetAsync(1))!.Notes, Has.Length.EqualTo(1000));
-        Assert.That(await store.AddAsync("changes", 1), Is.EqualTo(2));
+        Assert.That(await store.IncrementAsync("changes", 1), Is.EqualTo(2));
     }
 
     [Test]
@@ -73,8 +73,8 @@ internal sealed class StoreWithoutReplicaTests
         await first.DisposeAsync();
         await using LockHandle second = await waiting.WaitAsync(TimeSpan.FromMinutes(1));
 
-        await new FencedStore(store, second.Token).PutAsync("by", "second");
-        Assert.That(async () => await first.Store.PutAsync("by", "first"), Throws.TypeOf<FenceLostException>());
+        await new FencedStore(store, second.FencingToken).PutAsync("by", "second");
+        Assert.That(async () => await first.Fenced.PutAsync("by", "first"), Throws.TypeOf<FenceLostException>());
         Assert.That(() => replica.Status.Watches, Is.EqualTo(1).After(60_000, 5), "the waiter's are closed");
     }
 

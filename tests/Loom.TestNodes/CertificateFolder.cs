@@ -1,7 +1,6 @@
 using Loom.Platform.Tls;
 using Loom.Server.Certificates;
 using Loom.Server.Hosting;
-using Loom.Store;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.TestNodes;

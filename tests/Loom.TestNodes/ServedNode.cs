@@ -35,7 +35,7 @@ internal sealed class ServedNode : IAsyncDisposable
         {
             TestNode here = await TestNode.StartAsync(
                 settings => settings with { Cors = ["*"] },
-                new Loom.Store.LoomOptions { PasswordCost = 4 },
+                new Loom.LoomOptions { PasswordCost = 4 },
                 tls?.Port(mutual)
             );
             return new ServedNode(here, here.Endpoint, here.Channel);

@@ -2,7 +2,6 @@ using Grpc.Net.Client;
 using Loom.Client.Protos.Etcd;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
-using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.TestNodes;

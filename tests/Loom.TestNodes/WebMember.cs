@@ -1,6 +1,5 @@
 using System.Net;
 using Grpc.Net.Client;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;

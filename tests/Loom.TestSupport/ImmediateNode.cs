@@ -5,7 +5,6 @@ using Loom.Raft.Rpc;
 using Loom.Raft.Sessions;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Topology;
-using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;

@@ -1,5 +1,4 @@
 using System.Reflection;
-using Loom.Store;
 
 namespace Loom.TestSupport;
 

@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.TestSupport;
 
 /// <summary>Runs the jobs of a queue until it is disposed of. By default it is named w1, and nothing happens by time.</summary>

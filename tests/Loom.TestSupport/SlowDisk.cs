@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using Loom.Raft;
 using Loom.Raft.Host;
 using Loom.Raft.Platform;
-using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using Loom.Raft;
-using Loom.Store;
 
 namespace Loom.Bench.Cluster;
 
@@ -101,7 +100,7 @@ internal static class LibraryNode
             [
                 .. store
                     .Range(new RangeQuery(KeyRange.All) { KeysOnly = true })
-                    .Pairs.Select(p => BinaryPrimitives.ReadInt64BigEndian(p.Key.Span)),
+                    .KeyValues.Select(p => BinaryPrimitives.ReadInt64BigEndian(p.Key.Span)),
             ];
 
         private static byte[] Key(long number)

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text;
 using Loom.Bench.Cluster;
 using Loom.Raft;
-using Loom.Store;
 
 namespace Loom.Bench.Embedded;
 
@@ -160,7 +159,9 @@ internal sealed class EmbeddedNode(ILoomReplica store)
             {
                 try
                 {
-                    _ = adds ? await store.AddAsync("hot", 1) : await store.UpdateAsync<long>("hot", old => old + 1);
+                    _ = adds
+                        ? await store.IncrementAsync("hot", 1)
+                        : await store.UpdateAsync<long>("hot", old => old + 1);
                     Interlocked.Add(ref good, Stopwatch.GetElapsedTime(began).TotalSeconds < Seconds ? 1 : 0);
                 }
                 catch (LoomException)

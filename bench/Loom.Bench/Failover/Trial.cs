@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Bench.Cluster;
 using Loom.Client.Protos.Etcd;
-using Loom.Store;
 
 namespace Loom.Bench.Failover;
 

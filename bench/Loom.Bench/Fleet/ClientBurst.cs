@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Loom.Bench.Cluster;
-using Loom.Store;
 using static System.FormattableString;
 
 namespace Loom.Bench.Fleet;

@@ -3,7 +3,6 @@ using dotnet_etcd;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Bench.Cluster;
-using Loom.Store;
 using static System.FormattableString;
 
 namespace Loom.Bench.Fleet;

@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.Bench.Jobs;
 
 /// <summary>The calls of the loads that an older build makes in another way (bench/results/jobs-before.patch).</summary>

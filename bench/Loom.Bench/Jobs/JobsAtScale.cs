@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Loom.Bench.Wan;
-using Loom.Store;
 using Loom.Store.Jobs;
 using static System.FormattableString;
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Loom.Store;
 
 namespace Loom.Bench.Jobs;
 

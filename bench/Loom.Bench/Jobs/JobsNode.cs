@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json;
 using Loom.Bench.Cluster;
 using Loom.Raft;
-using Loom.Store;
 
 namespace Loom.Bench.Jobs;
 
@@ -45,7 +44,7 @@ internal sealed class JobsNode(ILoomReplica store)
 
     /// <summary>The keys of a range, counted by a linearizable read.</summary>
     public static async Task<long> CountAsync(ILoomReplica store, KeyRange range) =>
-        (await store.RangeAsync(new RangeQuery(range) { CountOnly = true }, ReadConsistency.Linearizable)).Count;
+        (await store.RangeAsync(new RangeQuery(range) { CountOnly = true }, ReadConsistency.Linearizable)).TotalCount;
 
     /// <summary>The jobs that wait or run.</summary>
     public static async Task<long> OpenAsync(LoomJobs jobs)

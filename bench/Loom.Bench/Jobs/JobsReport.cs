@@ -1,7 +1,6 @@
 using Hangfire;
 using Hangfire.PostgreSql;
 using Loom.Bench.Cluster;
-using Loom.Store;
 using static System.FormattableString;
 
 namespace Loom.Bench.Jobs;

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Loom.Bench.Wan;
 using Loom.Raft;
-using Loom.Store;
 using static System.FormattableString;
 
 namespace Loom.Bench.Jobs;

@@ -1,5 +1,4 @@
 using System.Text;
-using Loom.Store;
 using Loom.Store.Jobs;
 
 namespace Loom.Bench.Jobs;
@@ -47,7 +46,7 @@ internal sealed class TakeoverJobs(ILoomReplica store)
             async () =>
             {
                 TimeSpan before = last;
-                last = (await store.Leases.TimeToLiveAsync(lease)).Remaining;
+                last = (await store.Leases.GetAsync(lease)).Remaining;
                 return last > before;
             },
             CancellationToken.None

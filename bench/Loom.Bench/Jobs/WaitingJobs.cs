@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Loom.Store;
 
 namespace Loom.Bench.Jobs;
 

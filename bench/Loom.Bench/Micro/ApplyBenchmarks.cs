@@ -1,6 +1,5 @@
 using BenchmarkDotNet.Attributes;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;

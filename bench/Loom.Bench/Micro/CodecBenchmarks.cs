@@ -1,5 +1,4 @@
 using BenchmarkDotNet.Attributes;
-using Loom.Store;
 using Loom.Store.Commands;
 
 namespace Loom.Bench.Micro;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
@@ -31,7 +30,7 @@ internal static class LargeEntries
         }
 
         Console.WriteLine($"10,000 puts in a transaction        {slowest, 8:0.0} ms (the slowest of {count / 10_000})");
-        Compare versions = new(KeyRange.All, CompareTarget.Version, CompareResult.Greater, 0, default);
+        Compare versions = new(KeyRange.All, CompareTarget.Version, CompareOperator.Greater, 0, default);
         Console.WriteLine(
             $"a condition on {count:N0} versions   {Apply(new TransactionCommand(new Transaction([versions], [puts[0]], []))), 8:0.0} ms"
         );

@@ -1,6 +1,5 @@
 using BenchmarkDotNet.Attributes;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
@@ -80,6 +79,6 @@ public class RangeBenchmarks
 
     private int Read(RangeQuery query) =>
         reads.Range(query, out RangeResult? result) == 0
-            ? result!.Pairs.Count
+            ? result!.KeyValues.Count
             : throw new InvalidOperationException("refused");
 }

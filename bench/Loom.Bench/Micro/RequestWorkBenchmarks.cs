@@ -1,5 +1,4 @@
 using BenchmarkDotNet.Attributes;
-using Loom.Store;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
@@ -32,14 +31,14 @@ public class RequestWorkBenchmarks
         // What Kubernetes does for each update.
         update = new TransactionCommand(
             new Transaction(
-                [new Compare(KeyRange.Single(keys[7]), CompareTarget.Mod, CompareResult.Equal, 8, default)],
+                [new Compare(KeyRange.Single(keys[7]), CompareTarget.Mod, CompareOperator.Equal, 8, default)],
                 [write],
                 [new RangeOperation(new RangeQuery(KeyRange.Single(keys[7])))]
             )
         );
         range = new TransactionCommand(
             new Transaction(
-                [new Compare(KeyRange.All, CompareTarget.Value, CompareResult.NotEqual, 0, write.Value)],
+                [new Compare(KeyRange.All, CompareTarget.Value, CompareOperator.NotEqual, 0, write.Value)],
                 [write],
                 []
             )

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Loom.Bench.Cluster;
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.Bench.Wan;

@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using Google.Protobuf;
 using Loom.Bench.Cluster;
 using Loom.Client.Protos.Etcd;
+using Compare = Loom.Client.Protos.Etcd.Compare;
 
 namespace Loom.Bench.Wire;
 

@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Admin;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Admin;
 

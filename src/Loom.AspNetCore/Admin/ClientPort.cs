@@ -4,7 +4,6 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Metrics;
 using Loom.Raft;
 using Loom.Raft.Diagnostics;
-using Loom.Store;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 

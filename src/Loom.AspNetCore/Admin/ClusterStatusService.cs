@@ -3,7 +3,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Admin;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Admin;

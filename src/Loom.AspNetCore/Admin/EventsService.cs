@@ -2,7 +2,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Admin;
 using Loom.Raft.Model;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Admin;
 

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Admin;
-using Loom.Store;
 using Loom.Store.State;
 
 namespace Loom.AspNetCore.Admin;

@@ -4,7 +4,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Admin;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Inspection;
 using Loom.Store.Jobs;
 

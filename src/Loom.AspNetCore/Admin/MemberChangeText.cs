@@ -2,7 +2,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos.Admin;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.AspNetCore.Admin;

@@ -2,7 +2,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
-using Loom.Store;
 using Loom.Store.Model;
 using Loom.Store.Replica;
 using Wire = Loom.Client.Protos.Etcd;
@@ -129,7 +128,11 @@ internal sealed class DataOperations(ResponseBudget responses)
         {
             Revision = result.Revision.Number,
             Deduplicated = result.Deduplicated,
-            Delete = new() { Deleted = result.Deleted, PrevKvs = { result.Previous.Select(ResponseTranslation.Pair) } },
+            Delete = new()
+            {
+                Deleted = result.DeletedCount,
+                PrevKvs = { result.Previous.Select(ResponseTranslation.Pair) },
+            },
         };
     }
 

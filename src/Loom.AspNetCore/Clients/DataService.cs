@@ -5,7 +5,6 @@ using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
 using Loom.Raft;
 using Loom.Raft.Model;
-using Loom.Store;
 using Loom.Store.Model;
 using Wire = Loom.Client.Protos.Etcd;
 

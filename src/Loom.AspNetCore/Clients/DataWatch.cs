@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
-using Loom.Store;
 using Loom.Store.Model;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -72,7 +71,7 @@ internal static class DataWatch
         {
             news.Position = caller.Lineage() is { Cluster: not 0 } own ? own.Position.ToString() : "";
             return history.HasEnded
-                ? throw new LoomException(LoomErrorCode.StateAwaited, $"{history.Reason}.")
+                ? throw new LoomException(LoomErrorCode.NotInitialized, $"{history.Reason}.")
                 : responses.WriteAsync(news, ending);
         }
     }
@@ -92,7 +91,7 @@ internal static class DataWatch
         return new WatchNews
         {
             Revision = batch.Revision.Number,
-            CurrentRevision = batch.Current.Number,
+            CurrentRevision = batch.StoreRevision.Number,
             History = batch.IsHistory,
             Bookmark = message.Watch is null,
             Events = { batch.Events.Select(WatchTranslation.Event) },

@@ -5,7 +5,6 @@ using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Errors;
 using Loom.Client.Protos.Admin;
 using Loom.Raft;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 

@@ -5,7 +5,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
 using Loom.Raft;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text.Json.Nodes;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 

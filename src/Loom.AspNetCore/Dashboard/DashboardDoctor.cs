@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Doctor;
-using Loom.Store;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 

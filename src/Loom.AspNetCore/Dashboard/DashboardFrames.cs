@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Dashboard;

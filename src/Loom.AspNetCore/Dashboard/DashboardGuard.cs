@@ -1,5 +1,4 @@
 using System.Net;
-using Loom.Store;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.AspNetCore.Dashboard;

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -62,15 +61,17 @@ internal static class DashboardHistory
         LoomWatchStream watch = call.Store.OpenWatches();
         await using (watch)
         {
-            watch.Add(0, new WatchQuery(KeyRange.Single(key)) { From = new Revision(from), Puts = false });
+            watch.Add(0, new WatchQuery(KeyRange.Single(key)) { From = new Revision(from), IncludePuts = false });
             for (bool isMarkAsked = false; ; isMarkAsked = isMarkAsked || watch.RequestProgress())
             {
                 while (watch.TryRead(out WatchMessage? message))
                 {
                     WatchBatch batch = message!.Batch ?? throw message.End!;
-                    foreach (WatchEvent change in batch.Events.Where(change => change.Pair.ModRevision.Number <= upTo))
+                    foreach (
+                        WatchEvent change in batch.Events.Where(change => change.KeyValue.ModRevision.Number <= upTo)
+                    )
                     {
-                        found.Enqueue(change.Pair.ModRevision.Number);
+                        found.Enqueue(change.KeyValue.ModRevision.Number);
                         _ = found.Count > Rows ? found.Dequeue() : 0;
                     }
 

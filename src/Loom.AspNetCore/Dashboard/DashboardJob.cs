@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Loom.Store;
 using Loom.Store.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Loom.Store;
 using Loom.Store.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
@@ -21,7 +20,9 @@ internal static class DashboardJobList
         JobFilter filter = FilterOf(call);
         JobKeys keys = DashboardJobs.Queue(call, QueueSurvey.Local(call.Store)).Keys;
         long total = keys.FoldersOf(filter.State)
-            .Sum(folder => call.Store.Range(new(KeyRange.Prefix(folder[filter.IdPrefix!])) { CountOnly = true }).Count);
+            .Sum(folder =>
+                call.Store.Range(new(KeyRange.Prefix(folder[filter.IdPrefix!])) { CountOnly = true }).TotalCount
+            );
         int skip = (int)Math.Clamp(call.Number("skip"), 0, MostRead);
         (List<JobInfo> jobs, bool isCut) = await SearchAsync(call, total <= MostSorted, skip + Rows + 1);
         return new JsonObject

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Loom.Store;
 using Loom.Store.Jobs;
 using Loom.Store.Model;
 
@@ -44,7 +43,7 @@ internal static class DashboardJobs
                     ["rate"] = rate?.Count,
                     ["period"] = rate?.Period.TotalMilliseconds,
                     ["stalled"] = status.StalledSeconds >= QueueReport.StalledTooLong,
-                    ["schedules"] = call.Store.Range(new(queue.Keys.Schedule.All) { CountOnly = true }).Count,
+                    ["schedules"] = call.Store.Range(new(queue.Keys.Schedule.All) { CountOnly = true }).TotalCount,
                 }
             );
         }
@@ -58,7 +57,7 @@ internal static class DashboardJobs
         JobKeys.Family family = Queue(call, QueueSurvey.Local(call.Store)).Keys.Schedule;
         RangeResult page = call.Store.Range(new(family.All) { Limit = MostSchedules });
         IEnumerable<JsonObject> rows = page
-            .Pairs.Select(pair => Timetable.Read(family.IdOf(pair.Key), pair.Value))
+            .KeyValues.Select(pair => Timetable.Read(family.IdOf(pair.Key), pair.Value))
             .OfType<JobSchedule>()
             .Select(schedule => new JsonObject
             {
@@ -70,7 +69,7 @@ internal static class DashboardJobs
                 ["paused"] = schedule.IsPaused,
                 ["last"] = Cut(schedule.LastJob, LongestId),
             });
-        return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.More };
+        return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.HasMore };
     }
 
     /// <summary>The workers of <c>queue</c>. Processes may share a name, so their jobs are counted by the worker's id.</summary>
@@ -84,7 +83,7 @@ internal static class DashboardJobs
             .ToListAsync(call.Token);
         RangeResult page = call.Store.Range(new(queue.Keys.Worker.All) { Limit = MostWorkers });
         IEnumerable<JsonObject> rows =
-            from pair in page.Pairs
+            from pair in page.KeyValues
             let worker = JobWorkerInfo.Read(pair)
             let id = JobKeys.WorkerOf(queue.Keys.Worker.IdOf(pair.Key))
             orderby worker.Name, worker.Process
@@ -97,7 +96,7 @@ internal static class DashboardJobs
                 ["kinds"] = worker.Kinds is { } kinds ? Cut(string.Join(", ", kinds), LongestKinds) : null,
                 ["running"] = claims.Count > MostClaims ? null : claims.Count(claim => claim == id),
             };
-        return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.More };
+        return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.HasMore };
     }
 
     /// <summary>For the map: how many jobs the workers of each name run now. Null: there is no queue.</summary>
@@ -109,7 +108,7 @@ internal static class DashboardJobs
         foreach (string name in queues.TakeWhile(_ => left > 0))
         {
             RangeQuery claims = new(new JobKeys(name).Running.All) { Limit = left, MaxBytes = 4 << 20 };
-            foreach (KeyValue claim in store.Range(claims).Pairs)
+            foreach (KeyValue claim in store.Range(claims).KeyValues)
             {
                 string worker = Cut(JobRecord.Read(claim.Value).Worker, 100) ?? "";
                 workers[worker] = ((int?)workers[worker] ?? 0) + 1;
@@ -131,7 +130,7 @@ internal static class DashboardJobs
                 keys <= mostKeys && bytes <= MostBytes
                     ? await local(read, token)
                     : throw new OperationCanceledException();
-            foreach (KeyValue pair in result.Results.OfType<RangeResult>().SelectMany(range => range.Pairs))
+            foreach (KeyValue pair in result.Results.OfType<RangeResult>().SelectMany(range => range.KeyValues))
             {
                 (keys, bytes) = (keys + 1, bytes + pair.Value.Length);
             }

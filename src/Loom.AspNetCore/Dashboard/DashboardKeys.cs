@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -53,7 +52,8 @@ internal static class DashboardKeys
             : throw new DashboardRefusal(StatusCodes.Status404NotFound, "The key does not exist at this revision.");
 
     public static KeyValue? At(ILoomReplica store, ReadOnlyMemory<byte> key, long revision) =>
-        store.Range(new RangeQuery(KeyRange.Single(key)) { Revision = new Revision(revision) }).Pairs is [KeyValue pair]
+        store.Range(new RangeQuery(KeyRange.Single(key)) { Revision = new Revision(revision) }).KeyValues
+            is [KeyValue pair]
             ? pair
             : null;
 
@@ -70,10 +70,10 @@ internal static class DashboardKeys
         };
 
     public static long Count(ILoomReplica store, KeyRange range) =>
-        store.Range(new RangeQuery(range) { CountOnly = true }).Count;
+        store.Range(new RangeQuery(range) { CountOnly = true }).TotalCount;
 
     public static KeyValue? First(ILoomReplica store, KeyRange range) =>
-        store.Range(new RangeQuery(range) { Limit = 1, KeysOnly = true }).Pairs is [KeyValue pair] ? pair : null;
+        store.Range(new RangeQuery(range) { Limit = 1, KeysOnly = true }).KeyValues is [KeyValue pair] ? pair : null;
 
     /// <summary>Null: nothing is left. An end of one zero byte means that the range has none.</summary>
     private static KeyRange? Rest(KeyRange all, ReadOnlyMemory<byte> from) =>

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Loom.Raft;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -100,12 +99,15 @@ internal sealed class DashboardLists(ILoomReplica store)
                 SortTarget = SortTarget.Create,
                 SortOrder = SortOrder.Ascend,
             };
-            if (await MayReadAsync(call, queue) && call.Store.Range(oldest) is { Pairs: [KeyValue holder, ..] } claims)
+            if (
+                await MayReadAsync(call, queue)
+                && call.Store.Range(oldest) is { KeyValues: [KeyValue holder, ..] } claims
+            )
             {
                 row["holder"] = DashboardKeys.Row(call.Store.Get(holder.Key) ?? holder);
-                row["waiting"] = claims.Count - 1;
+                row["waiting"] = claims.TotalCount - 1;
                 row["next"] = DashboardCall.List(
-                    claims.Pairs.Skip(1).Select(claim => (JsonNode)DashboardCall.Base64(claim.Key))
+                    claims.KeyValues.Skip(1).Select(claim => (JsonNode)DashboardCall.Base64(claim.Key))
                 );
                 rows.Add(row);
             }

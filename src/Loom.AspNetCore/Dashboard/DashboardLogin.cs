@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Etcd;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Dashboard;

@@ -1,4 +1,3 @@
-using Loom.Store;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.AspNetCore.Dashboard;
@@ -49,7 +48,7 @@ internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler s
         {
             return await DashboardCall.IsRootAsync(caller, token) ? frame.ForRoot : frame.ForUsers;
         }
-        catch (LoomException unknown) when (unknown.Code == LoomErrorCode.StateAwaited)
+        catch (LoomException unknown) when (unknown.Code == LoomErrorCode.NotInitialized)
         {
             // A member without data knows no users yet. It must not pass on what the other members told it.
             return frames.Bare();

@@ -6,7 +6,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 

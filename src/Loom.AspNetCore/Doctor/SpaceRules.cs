@@ -1,5 +1,4 @@
 using System.Globalization;
-using Loom.Store;
 using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;

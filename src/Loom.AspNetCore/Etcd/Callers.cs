@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Loom.Store;
 using Microsoft.Extensions.Primitives;
 
 namespace Loom.AspNetCore.Etcd;
@@ -19,7 +18,7 @@ internal sealed class Callers(ILoomReplica store, Logins? logins = null)
     public ILoomReplica For(ServerCallContext context) => For(context.GetHttpContext());
 
     public ILoomReplica For(HttpContext context) =>
-        TokenOf(context.Request.Headers) is { } token ? store.As(logins?.Read(token) ?? LoomIdentity.OfToken(token))
+        TokenOf(context.Request.Headers) is { } token ? store.As(logins?.Read(token) ?? LoomIdentity.FromToken(token))
         : context.Features.Get<CertifiedUser>() is { } user ? store.As(user.Identity)
         : anonymous;
 

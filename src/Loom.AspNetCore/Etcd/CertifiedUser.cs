@@ -1,5 +1,4 @@
 using Loom.Platform.Tls;
-using Loom.Store;
 using Microsoft.AspNetCore.Connections;
 
 namespace Loom.AspNetCore.Etcd;
@@ -19,7 +18,7 @@ internal sealed record CertifiedUser(LoomIdentity Identity)
             options.ClientCertificateRequired && connection.Features.Get<TlsCheck>()?.CommonName is { Length: > 0 } name
         )
         {
-            connection.Features.Set(new CertifiedUser(LoomIdentity.OfUser(name)));
+            connection.Features.Set(new CertifiedUser(LoomIdentity.FromUser(name)));
         }
     }
 }

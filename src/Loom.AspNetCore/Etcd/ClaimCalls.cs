@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd;
 
@@ -52,7 +51,7 @@ internal static class ClaimCalls
                 !claim.Entered
                 && value is { } said
                 && !claim.Value.Span.SequenceEqual(said.Span)
-                && !(await line.ProclaimAsync(claim, said, CancellationToken.None)).Holds
+                && !(await line.SetValueAsync(claim, said, CancellationToken.None)).Holds
             )
             {
                 throw ClaimError.NotLeader();

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Translation;
 using Loom.Raft.Model;
-using Loom.Store;
 using Loom.Store.Model;
 using Microsoft.Extensions.Primitives;
 
@@ -73,13 +72,13 @@ internal sealed class ClientPositions(ILoomReplica store)
 
     private Lineage Require(string cluster)
     {
-        Lineage own = store.Lineage() ?? throw Refusals.ToException(LoomErrorCode.StateAwaited);
+        Lineage own = store.Lineage() ?? throw Refusals.ToException(LoomErrorCode.NotInitialized);
         return
             ulong.TryParse(cluster, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
             && id == (own.Cluster == 0 ? store.Status.Raft.ClusterId : own.Cluster)
             ? own
             : throw new LoomException(
-                LoomErrorCode.Failed,
+                LoomErrorCode.MemberFailed,
                 "This server is not in the cluster that the client means. Nothing was applied. Check the client's endpoints."
             );
     }

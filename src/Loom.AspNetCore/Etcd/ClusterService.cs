@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Options;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -31,7 +30,7 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
         return response.Members.Count > 0
             ? response
             : throw new LoomException(
-                LoomErrorCode.StateAwaited,
+                LoomErrorCode.NotInitialized,
                 "This server knows no members yet. Try again, or call another server."
             );
     }

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
@@ -36,7 +35,7 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
         (bool holds, Revision revision) = await new LockQueue(
             callers.For(context),
             request.Leader.Name.Memory
-        ).ProclaimAsync(kept, request.Value.Memory, CancellationToken.None);
+        ).SetValueAsync(kept, request.Value.Memory, CancellationToken.None);
         return holds ? new Wire.ProclaimResponse { Header = headers.At(revision) } : throw ClaimError.NotLeader();
     }
 
@@ -53,7 +52,7 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
 
     public override async Task<Wire.LeaderResponse> Leader(Wire.LeaderRequest request, ServerCallContext context)
     {
-        LeaderSeen? seen = await new LockQueue(callers.For(context), request.Name.Memory).FirstAsync(
+        ElectionLeader? seen = await new LockQueue(callers.For(context), request.Name.Memory).FirstAsync(
             ReadConsistency.WholeStore,
             CancellationToken.None
         );
@@ -68,7 +67,9 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
     ) => streams.RunAsync(context, async ending =>
         {
             await foreach (
-                LeaderSeen seen in new LockQueue(callers.For(context), request.Name.Memory).ObserveAsync(ending.Token)
+                ElectionLeader seen in new LockQueue(callers.For(context), request.Name.Memory).ObserveAsync(
+                    ending.Token
+                )
             )
             {
                 await responseStream.WriteAsync(Response(seen), ending.Token);
@@ -96,6 +97,6 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
                 Entered: false
             );
 
-    private Wire.LeaderResponse Response(LeaderSeen seen) =>
-        new() { Header = headers.At(seen.Revision), Kv = ResponseTranslation.Pair(seen.Leader) };
+    private Wire.LeaderResponse Response(ElectionLeader seen) =>
+        new() { Header = headers.At(seen.Revision), Kv = ResponseTranslation.Pair(seen.KeyValue) };
 }

@@ -5,7 +5,6 @@ using Grpc.Core.Interceptors;
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Translation;
-using Loom.Store;
 using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Etcd;

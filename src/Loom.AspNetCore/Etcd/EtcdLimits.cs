@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Loom.Raft.Options;
-using Loom.Store;
 using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Etcd;

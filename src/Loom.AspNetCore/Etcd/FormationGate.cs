@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Translation;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd;
 

@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Store;
 using Microsoft.Extensions.Primitives;
 using Wire = Loom.Client.Protos.Etcd;
 

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 using Loom.Store.Mvcc;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -26,7 +25,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
             result = await ReadAsync(context, request.Serializable, (store, query), static (read, consistency) =>
                 read.store.RangeAsync(read.query, consistency, CancellationToken.None)
             );
-            bytes = ResponseBound.BytesOf(result.Pairs);
+            bytes = ResponseBound.BytesOf(result.KeyValues);
         }
         catch (ResponseTooLargeException large)
         {
@@ -78,7 +77,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         ILoomReplica store = callers.For(context);
         DeleteOperation delete = RequestTranslation.Delete(request);
         RequireSize(request);
-        DeleteResult result = delete is { PreviousValues: true, Range.IsSingle: false }
+        DeleteResult result = delete is { IncludePrevious: true, Range.IsSingle: false }
             ? await DeleteAsync(store, delete, context)
             : await store.DeleteAsync(delete, CancellationToken.None);
         return ResponseTranslation.Delete(request, result, headers.At(result.Revision));

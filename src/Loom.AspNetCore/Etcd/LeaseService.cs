@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using System.Threading.Channels;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
@@ -74,9 +73,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         ServerCallContext context
     )
     {
-        LeaseState lease = await callers
-            .For(context)
-            .Leases.TimeToLiveAsync(request.ID, request.Keys, CancellationToken.None);
+        LeaseState lease = await callers.For(context).Leases.GetAsync(request.ID, request.Keys, CancellationToken.None);
         Wire.LeaseTimeToLiveResponse response = new()
         {
             Header = headers.At(lease.Revision),
@@ -86,7 +83,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         if (lease.Exists)
         {
             response.TTL = (long)lease.Remaining.TotalSeconds;
-            response.GrantedTTL = (long)lease.Granted.TotalSeconds;
+            response.GrantedTTL = (long)lease.TimeToLive.TotalSeconds;
             response.Keys.Add(lease.Keys.Select(UnsafeByteOperations.UnsafeWrap));
         }
 

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd.Locks;
 
 namespace Loom.AspNetCore.Etcd;

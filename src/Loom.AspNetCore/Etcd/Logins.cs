@@ -4,7 +4,6 @@ using Loom.AspNetCore.Errors;
 using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Platform.Tls;
 using Loom.Raft.Platform;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd;
 
@@ -35,7 +34,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
     /// <summary>Whose token it is. The store gives no rights to one that is not valid.</summary>
     public LoomIdentity Read(string token) =>
         (IsLocal(token) ? local.Value.Read(token[LocalPrefix.Length..]) : signed?.Read(token))
-        ?? LoomIdentity.OfToken(token);
+        ?? LoomIdentity.FromToken(token);
 
     /// <exception cref="LoomException">The password is wrong, or this member cannot check it.</exception>
     public async Task<AuthToken> LogInAsync(

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
@@ -240,7 +239,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
 
         if (request.TargetID == 0)
         {
-            throw EtcdError.Refused(LoomErrorCode.BadMember);
+            throw EtcdError.Refused(LoomErrorCode.InvalidMember);
         }
 
         await store.Cluster.TransferLeadershipAsync(new MemberId(request.TargetID), CancellationToken.None);

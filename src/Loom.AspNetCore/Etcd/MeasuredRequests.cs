@@ -5,7 +5,6 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.AspNetCore.Etcd;

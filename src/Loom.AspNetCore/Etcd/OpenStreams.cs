@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd;
 

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Wire = Loom.Client.Protos.Etcd;
@@ -78,16 +77,16 @@ internal sealed class RangeChunks(
     private async Task<bool> WriteAsync(RangeResult chunk)
     {
         current ??= chunk.Revision;
-        sent += chunk.Pairs.Count;
-        bool mayHaveMore = chunk.More && MoveBehind(chunk.Pairs);
+        sent += chunk.KeyValues.Count;
+        bool mayHaveMore = chunk.HasMore && MoveBehind(chunk.KeyValues);
         bool isLast = !mayHaveMore || sent == limit;
         Wire.RangeResponse response = new();
-        ResponseTranslation.Fill(response.Kvs, chunk.Pairs);
+        ResponseTranslation.Fill(response.Kvs, chunk.KeyValues);
         if (isLast)
         {
-            long beyond = mayHaveMore ? (await ReadHereAsync(rest with { CountOnly = true })).Count : 0;
+            long beyond = mayHaveMore ? (await ReadHereAsync(rest with { CountOnly = true })).TotalCount : 0;
             response.Header = headers.At(current.Value);
-            response.Count = rest.CountOnly ? chunk.Count : sent + beyond;
+            response.Count = rest.CountOnly ? chunk.TotalCount : sent + beyond;
             response.More = beyond > 0;
         }
 

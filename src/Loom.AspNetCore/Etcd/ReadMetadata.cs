@@ -1,5 +1,4 @@
 using Loom.Platform;
-using Loom.Store;
 using Loom.Store.Model;
 using Microsoft.Extensions.Primitives;
 

@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd;
 

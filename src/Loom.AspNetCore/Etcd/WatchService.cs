@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;

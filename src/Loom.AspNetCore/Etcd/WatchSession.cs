@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
@@ -279,7 +278,7 @@ internal sealed class WatchSession(
         WatchBatch batch = message.Batch!;
         if (batch.IsHistory || batch.IsProgress)
         {
-            await SendAsync(id, batch.Current, batch.Events, 0, batch.Events.Count, writing);
+            await SendAsync(id, batch.StoreRevision, batch.Events, 0, batch.Events.Count, writing);
             return;
         }
 
@@ -287,7 +286,7 @@ internal sealed class WatchSession(
         for (int next = 0, following; next < batch.Events.Count; next = following)
         {
             following = WatchTranslation.EndOfRevision(batch.Events, next);
-            await SendAsync(id, batch.Events[next].Pair.ModRevision, batch.Events, next, following, writing);
+            await SendAsync(id, batch.Events[next].KeyValue.ModRevision, batch.Events, next, following, writing);
         }
     }
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Loom.Platform;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Health;

@@ -1,6 +1,5 @@
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Health;
 

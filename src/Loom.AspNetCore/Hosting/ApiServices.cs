@@ -6,7 +6,6 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Metrics;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Hosting;
 

@@ -1,5 +1,4 @@
 using Loom.AspNetCore.Errors;
-using Loom.Store;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 using Microsoft.AspNetCore.Authorization;

@@ -6,7 +6,6 @@ using Loom.AspNetCore.Etcd.Gateway;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Hosting;
 using Loom.AspNetCore.Metrics;
-using Loom.Store;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 using Microsoft.AspNetCore.Http.Features;

@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.AspNetCore.Mapping;
 
 /// <summary>The stores of a host. The name is null for the store of <c>AddLoom</c>.</summary>

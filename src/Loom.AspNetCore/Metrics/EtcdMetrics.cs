@@ -3,7 +3,6 @@ using System.Globalization;
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
 using Loom.Raft;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Metrics;
 

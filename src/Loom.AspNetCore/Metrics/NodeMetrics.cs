@@ -1,7 +1,6 @@
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
-using Loom.Store;
 using Loom.Store.Jobs;
 using Loom.Store.Model;
 

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Translation;
-using Loom.Store;
 using Loom.Store.Model;
 
 namespace Loom.Client.Calls;
@@ -43,9 +42,9 @@ internal static class AttemptFailure
             is LoomErrorCode.NoQuorum
                 or LoomErrorCode.LeaderChanged
                 or LoomErrorCode.DeadlineExceeded
-                or LoomErrorCode.StateAwaited
+                or LoomErrorCode.NotInitialized
                 or LoomErrorCode.Stopped
-                or LoomErrorCode.Failed
+                or LoomErrorCode.MemberFailed
                 or LoomErrorCode.Corruption;
 
     /// <summary>The server stops or was removed, or the connection to it has broken, or the client has closed that.</summary>

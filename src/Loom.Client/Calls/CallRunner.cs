@@ -4,7 +4,6 @@ using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Options;
 using Loom.Client.Translation;
-using Loom.Store;
 
 namespace Loom.Client.Calls;
 
@@ -120,7 +119,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
             if (servers.Failure is { } failure)
             {
                 call.Cause =
-                    failure is { IsTransient: true, Code: not LoomErrorCode.OtherCluster } && call.MayRetry
+                    failure is { IsTransient: true, Code: not LoomErrorCode.ClusterMismatch } && call.MayRetry
                         ? failure
                         : throw call.Fail(new(failure.Code, failure.Text));
             }

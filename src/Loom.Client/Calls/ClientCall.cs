@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Loom.Client.Connections;
-using Loom.Store;
 
 namespace Loom.Client.Calls;
 
@@ -131,7 +130,7 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
         LoomErrorCode code = Cause switch
         {
             null => LoomErrorCode.DeadlineExceeded,
-            { Code: LoomErrorCode.Stopped or LoomErrorCode.Failed } => LoomErrorCode.NoQuorum,
+            { Code: LoomErrorCode.Stopped or LoomErrorCode.MemberFailed } => LoomErrorCode.NoQuorum,
             { Code: LoomErrorCode.Corruption } => LoomErrorCode.Corruption,
             _ => Cause.MayRetryIfIdempotent ? Cause.Code : LoomErrorCode.DeadlineExceeded,
         };
@@ -152,7 +151,7 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
     /// again: in smaller parts, after a pause, or in another way.
     /// </summary>
     private static LoomErrorCode CodeInDoubt(LoomErrorCode last) =>
-        last is LoomErrorCode.NoQuorum or LoomErrorCode.Stopped or LoomErrorCode.Failed or LoomErrorCode.NewEpoch
+        last is LoomErrorCode.NoQuorum or LoomErrorCode.Stopped or LoomErrorCode.MemberFailed or LoomErrorCode.NewEpoch
             ? last
             : LoomErrorCode.DeadlineExceeded;
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Loom.Client.Translation;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Calls;
@@ -84,7 +83,7 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         {
             return headers = HeadersOf(null);
         }
-        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.StateAwaited && AllowsLocalLogin)
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.NotInitialized && AllowsLocalLogin)
         {
             return HeadersOf(null);
         }

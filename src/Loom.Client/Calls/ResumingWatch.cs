@@ -3,7 +3,6 @@ using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Calls;
@@ -120,7 +119,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
                 return await runner.PrepareAsync(call, caller).ConfigureAwait(false);
             }
             catch (LoomException exception)
-                when (exception.IsTransient && !(IsStrict && exception.Code == LoomErrorCode.OtherCluster))
+                when (exception.IsTransient && !(IsStrict && exception.Code == LoomErrorCode.ClusterMismatch))
             {
                 // An overloaded server refuses a login at once. Another cluster may still give way to the restored one.
                 await Task.Delay(TimeSpan.FromMilliseconds(100), token).ConfigureAwait(false);

@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
-using Loom.Store;
 using Loom.Store.Model;
 
 namespace Loom.Client.Calls;

@@ -1,6 +1,5 @@
 using Loom.Client.Connections;
 using Loom.Client.Protos;
-using Loom.Store;
 
 namespace Loom.Client.Calls;
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Google.Protobuf;
 using Loom.Client.Options;
 using Loom.Platform;
-using Loom.Store;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Client.Connections;
@@ -205,7 +204,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 
     private void Report(LoomException why)
     {
-        if (failure is null || (failure.Code != why.Code && why.Code == LoomErrorCode.OtherCluster))
+        if (failure is null || (failure.Code != why.Code && why.Code == LoomErrorCode.ClusterMismatch))
         {
             settings.Log.LogWarning(ClientEvents.NoServer, "{Reason}", why.Message);
         }

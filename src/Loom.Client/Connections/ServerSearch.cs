@@ -5,7 +5,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Options;
 using Loom.Platform.Tls;
-using Loom.Store;
 
 namespace Loom.Client.Connections;
 
@@ -162,7 +161,11 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            Fail(url, "does not serve Loom.Client. With etcd, use a client of etcd.", LoomErrorCode.OlderMember);
+            Fail(
+                url,
+                "does not serve Loom.Client. With etcd, use a client of etcd.",
+                LoomErrorCode.FeatureNotSupported
+            );
         }
         catch (Exception exception) when (exception is RpcException or TlsFileException or NotSupportedException)
         {
@@ -205,8 +208,11 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
             (string why, LoomErrorCode code) = server.Hello switch
             {
                 { Continues: true } => ("is in the restored cluster, and is not ready yet.", LoomErrorCode.NoQuorum),
-                { WhyNot: { Length: > 0 } reason } => ($"is in another cluster: {reason}.", LoomErrorCode.OtherCluster),
-                _ => ("is in another cluster than the client's first server.", LoomErrorCode.OtherCluster),
+                { WhyNot: { Length: > 0 } reason } => (
+                    $"is in another cluster: {reason}.",
+                    LoomErrorCode.ClusterMismatch
+                ),
+                _ => ("is in another cluster than the client's first server.", LoomErrorCode.ClusterMismatch),
             };
             Fail(server.Url, why, code);
             return false;

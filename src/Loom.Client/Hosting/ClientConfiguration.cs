@@ -1,4 +1,3 @@
-using Loom.Store;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;

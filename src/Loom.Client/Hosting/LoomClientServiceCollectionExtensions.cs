@@ -1,5 +1,5 @@
+using Loom;
 using Loom.Client.Hosting;
-using Loom.Store;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;

@@ -2,7 +2,6 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Loom.Platform.Tls;
-using Loom.Store;
 
 namespace Loom.Client.Options;
 

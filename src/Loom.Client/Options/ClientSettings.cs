@@ -2,7 +2,6 @@ using System.Net.Security;
 using System.Text.Json;
 using Loom.Platform;
 using Loom.Platform.Tls;
-using Loom.Store;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

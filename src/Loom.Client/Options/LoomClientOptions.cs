@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>The settings of a <c>LoomClient</c>. The client copies and checks them when it is made.</summary>
 public sealed class LoomClientOptions

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Grpc.Core;
-using Loom.Store;
 using Loom.Store.Model;
 
 namespace Loom.Client.Translation;

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Loom.Client.Protos;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Translation;
@@ -24,9 +23,9 @@ internal static class ClientTranslation
             Key = Bytes(put.Key),
             Value = Bytes(put.Value),
             Lease = put.Lease,
-            PrevKv = put.PreviousValue,
-            IgnoreValue = put.IgnoreValue,
-            IgnoreLease = put.IgnoreLease,
+            PrevKv = put.IncludePrevious,
+            IgnoreValue = put.KeepValue,
+            IgnoreLease = put.KeepLease,
         };
 
     public static Wire.DeleteRangeRequest Request(DeleteOperation delete) =>
@@ -34,7 +33,7 @@ internal static class ClientTranslation
         {
             Key = Bytes(delete.Range.Start),
             RangeEnd = Bytes(delete.Range.End),
-            PrevKv = delete.PreviousValues,
+            PrevKv = delete.IncludePrevious,
         };
 
     public static Wire.RangeRequest Request(RangeQuery query) =>
@@ -60,12 +59,12 @@ internal static class ClientTranslation
             Key = Bytes(query.Range.Start),
             RangeEnd = Bytes(query.Range.End),
             StartRevision = query.From.Number,
-            PrevKv = query.PreviousValues,
-            ProgressNotify = query.Progress,
+            PrevKv = query.IncludePrevious,
+            ProgressNotify = query.IncludeProgress,
             Filters =
             {
-                query.Puts ? [] : [Wire.WatchCreateRequest.Types.FilterType.Noput],
-                query.Deletes ? [] : [Wire.WatchCreateRequest.Types.FilterType.Nodelete],
+                query.IncludePuts ? [] : [Wire.WatchCreateRequest.Types.FilterType.Noput],
+                query.IncludeDeletes ? [] : [Wire.WatchCreateRequest.Types.FilterType.Nodelete],
             },
         };
 
@@ -105,9 +104,9 @@ internal static class ClientTranslation
         new()
         {
             Revision = revision,
-            Pairs = Pairs(response.Kvs),
-            More = response.More,
-            Count = response.Count,
+            KeyValues = Pairs(response.Kvs),
+            HasMore = response.More,
+            TotalCount = response.Count,
         };
 
     public static PutResult Result(Wire.PutResponse response, Revision revision, bool deduplicated = false) =>
@@ -126,7 +125,7 @@ internal static class ClientTranslation
         new()
         {
             Revision = revision,
-            Deleted = response.Deleted,
+            DeletedCount = response.Deleted,
             Previous = Pairs(response.PrevKvs),
             Deduplicated = deduplicated,
         };
@@ -134,7 +133,7 @@ internal static class ClientTranslation
     public static WatchBatch Batch(WatchNews news) =>
         new(new Revision(news.Revision), [.. news.Events.Select(Event)])
         {
-            Current = new Revision(news.CurrentRevision),
+            StoreRevision = new Revision(news.CurrentRevision),
             IsHistory = news.History,
         };
 
@@ -161,7 +160,7 @@ internal static class ClientTranslation
     private static Wire.Compare Condition(Compare compare)
     {
         // In etcd's API, a condition of an unknown kind holds.
-        if (compare.Target > CompareTarget.Lease || compare.Result > CompareResult.NotEqual)
+        if (compare.Target > CompareTarget.Lease || compare.Operator > CompareOperator.NotEqual)
         {
             throw new LoomException(
                 LoomErrorCode.InvalidRequest,
@@ -174,7 +173,7 @@ internal static class ClientTranslation
             Key = Bytes(compare.Range.Start),
             RangeEnd = Bytes(compare.Range.End),
             Target = (Wire.Compare.Types.CompareTarget)compare.Target,
-            Result = (Wire.Compare.Types.CompareResult)compare.Result,
+            Result = (Wire.Compare.Types.CompareResult)compare.Operator,
         };
         switch (compare.Target)
         {

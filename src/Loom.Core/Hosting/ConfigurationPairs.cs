@@ -38,9 +38,9 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
         switch (change.Kind)
         {
             case WatchEventKind.Put:
-                return Put(change.Pair);
+                return Put(change.KeyValue);
             case WatchEventKind.Delete:
-                if (TryText(change.Pair.Key) is { } key)
+                if (TryText(change.KeyValue.Key) is { } key)
                 {
                     values.Remove(key);
                 }

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Does the jobs of one kind in a host. Each run of a job gets a new handler, in a scope of its own.</summary>
 /// <typeparam name="TJob">The payload. Its type gives the kind (<see cref="JobKindAttribute"/>).</typeparam>

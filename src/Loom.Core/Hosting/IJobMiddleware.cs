@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Runs around each handler of a host, in the handler's scope. The one that was added first is outermost.</summary>
 public interface IJobMiddleware

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Settings of a leader service.</summary>
 public sealed class LeaderServiceOptions

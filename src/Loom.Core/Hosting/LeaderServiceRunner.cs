@@ -76,7 +76,10 @@ internal sealed class LeaderServiceRunner<
 
     private async Task<bool> LeadAsync(LockHandle lead, Candidate self, CancellationToken stopping)
     {
-        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, lead.Lost);
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(
+            stopping,
+            lead.LostToken
+        );
         Task giving =
             options.PreferredDatacenter is { } preferred && preferred != self.Datacenter
                 ? await BeginGivingWayAsync(preferred, ending).ConfigureAwait(false)
@@ -89,7 +92,7 @@ internal sealed class LeaderServiceRunner<
             return true;
         }
 
-        log?.LogInformation(StoreEvents.ServiceLeads, "This process leads {Name} ({Token}).", name, lead.Token);
+        log?.LogInformation(StoreEvents.ServiceLeads, "This process leads {Name} ({Token}).", name, lead.FencingToken);
         long began = Environment.TickCount64;
         Exception? error = await RunAsync(lead, ending.Token).ConfigureAwait(false);
         bool ended = ending.IsCancellationRequested;
@@ -217,7 +220,7 @@ internal sealed class LeaderServiceRunner<
             return Task.CompletedTask;
         }
 
-        if (line.Pairs.Any(pair => Candidate.IsFrom(pair.Value, datacenter)))
+        if (line.KeyValues.Any(pair => Candidate.IsFrom(pair.Value, datacenter)))
         {
             return ending.CancelAsync();
         }
@@ -231,11 +234,14 @@ internal sealed class LeaderServiceRunner<
         {
             await foreach (
                 WatchBatch batch in store
-                    .WatchAsync(new WatchQuery(KeyRange.Prefix(prefix)) { From = from, Deletes = false }, ending.Token)
+                    .WatchAsync(
+                        new WatchQuery(KeyRange.Prefix(prefix)) { From = from, IncludeDeletes = false },
+                        ending.Token
+                    )
                     .ConfigureAwait(false)
             )
             {
-                if (batch.Events.Any(change => Candidate.IsFrom(change.Pair.Value, datacenter)))
+                if (batch.Events.Any(change => Candidate.IsFrom(change.KeyValue.Value, datacenter)))
                 {
                     log?.LogInformation(
                         StoreEvents.ServiceGivesWay,

@@ -1,13 +1,15 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using Loom.Store.Hosting;
+using Loom.Store.Jobs;
+using Loom.Store.Records;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Loom.Store;
+namespace Loom;
 
 // Workers, handlers and schedules of jobs.
 public sealed partial class LoomBuilder
@@ -104,7 +106,7 @@ public sealed partial class LoomBuilder
             queue,
             name,
             cron,
-            store => Records.StoreJson.Of<T>(store.JsonOptions).Serialize(payload),
+            store => StoreJson.Of<T>(store.JsonOptions).Serialize(payload),
             JobScheduleOptions.For<T>(options)
         );
     }
@@ -140,15 +142,15 @@ public sealed partial class LoomBuilder
         JobScheduleOptions options
     )
     {
-        Jobs.JobKeys.CheckName(queue, nameof(queue));
-        JobSchedule schedule = Jobs.Timetable.Checked(name, cron, default, options, TimeProvider.System.GetUtcNow());
+        JobKeys.CheckName(queue, nameof(queue));
+        JobSchedule schedule = Timetable.Checked(name, cron, default, options, TimeProvider.System.GetUtcNow());
         Services.AddSingleton<IHostedService>(provider => new JobScheduleService(
             QueueFor(schedule, provider, queue),
             schedule with
             {
                 Payload = payload(GetStore(provider)).ToArray(),
             },
-            provider.GetService<ILoggerFactory>()?.CreateLogger(Jobs.JobLog.Category) ?? NullLogger.Instance
+            provider.GetService<ILoggerFactory>()?.CreateLogger(JobLog.Category) ?? NullLogger.Instance
         )
         {
             Opened = OpenedOf(provider),
@@ -176,7 +178,7 @@ public sealed partial class LoomBuilder
             ?? throw new InvalidOperationException(
                 $"The payload {typeof(TJob).Name} has no kind. Use a record of your own, or give it a [JobKind]."
             );
-        Jobs.JobKeys.CheckName(kind, nameof(kind));
+        JobKeys.CheckName(kind, nameof(kind));
         Services.TryAddScoped<THandler>();
         handlers.Add(kind, (scope, job, token) =>
             scope.GetRequiredService<THandler>().RunAsync(job.GetPayload<TJob>(), job, token)
@@ -187,7 +189,7 @@ public sealed partial class LoomBuilder
     private QueueHandlers HandlersOf(string queue, Action<JobWorkerOptions>? configure)
     {
         ThrowIfAsync(configure);
-        Jobs.JobKeys.CheckName(queue, nameof(queue));
+        JobKeys.CheckName(queue, nameof(queue));
         if (
             Services
                 .FirstOrDefault(one =>

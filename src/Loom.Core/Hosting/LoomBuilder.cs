@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>What <c>AddLoom</c> returns: extensions hang on to it.</summary>
 public sealed partial class LoomBuilder
@@ -80,7 +80,7 @@ public sealed partial class LoomBuilder
     /// Lets a host's configuration have the keys under a prefix: <c>config/Logging/Level</c> is <c>Logging:Level</c>.
     /// They are there from the moment at which the store is open, which is before hosted services start and after the
     /// host was built: what is read while it is built comes from its other sources. A member that has no data yet gets
-    /// them later (<see cref="LoomConfigurationOptions.HoldsStart"/>). See <see cref="LoomConfigurationOptions"/> for
+    /// them later (<see cref="LoomConfigurationOptions.WaitForFirstLoad"/>). See <see cref="LoomConfigurationOptions"/> for
     /// what happens to values that cannot be read, and without a quorum.
     /// </summary>
     /// <param name="configuration">The host's: <c>builder.Configuration</c>.</param>

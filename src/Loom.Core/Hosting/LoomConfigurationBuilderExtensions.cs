@@ -1,5 +1,5 @@
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
-using Loom.Store;
+using Loom;
 using Loom.Store.Hosting;
 
 namespace Microsoft.Extensions.Configuration;

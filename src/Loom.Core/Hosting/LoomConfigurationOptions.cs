@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// How keys of the store become configuration. Values are UTF-8 text; they are read from this process's replica, so no
@@ -36,7 +36,7 @@ public sealed class LoomConfigurationOptions
     /// keys come as a change. True: no other service starts before the keys are there. That is for hosts without a
     /// port, whose members are all started at once. Default false.
     /// </summary>
-    public bool HoldsStart { get; set; }
+    public bool WaitForFirstLoad { get; set; }
 
     /// <summary>
     /// Called with each error after the load, because configuration has no log of its own. Closing the store is no

@@ -1,4 +1,4 @@
-using Loom.Store;
+using Loom;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

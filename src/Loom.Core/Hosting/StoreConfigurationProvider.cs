@@ -160,7 +160,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         RangeResult read = await ReadRangeAsync(known).ConfigureAwait(false);
         lock (gate)
         {
-            LoomException? error = pairs.Replace(read.Pairs);
+            LoomException? error = pairs.Replace(read.KeyValues);
             if (isLoad && error is not null)
             {
                 throw error;

@@ -14,8 +14,8 @@ internal sealed class StoreConfigurationSource(LoomConfigurationOptions options,
     private readonly Lock gate = new();
     private readonly List<StoreConfigurationProvider> providers = [];
 
-    /// <inheritdoc cref="LoomConfigurationOptions.HoldsStart"/>
-    public bool HoldsStart => options.HoldsStart;
+    /// <inheritdoc cref="LoomConfigurationOptions.WaitForFirstLoad"/>
+    public bool WaitForFirstLoad => options.WaitForFirstLoad;
 
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>What an enqueue has done.</summary>
 public sealed record EnqueueResult

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>What a schedule does about the times that passed while no worker ran.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<JobCatchUp>))]

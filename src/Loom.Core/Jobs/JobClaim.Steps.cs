@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
 
-namespace Loom.Store;
+namespace Loom;
 
 // The calls that a job records (docs/embed/job-steps.md).
 public sealed partial class JobClaim
@@ -75,7 +75,7 @@ public sealed partial class JobClaim
     /// <param name="build">It runs after the function has returned. It may be async and may run several times, as in <c>CommitAsync</c>.</param>
     /// <exception cref="InvalidOperationException">The caller is not in such a function.</exception>
     [OverloadResolutionPriority(1)]
-    public void CommitWithStep(Func<TransactionBuilder, Task> build)
+    public void CommitWithStep(Func<LoomTransaction, Task> build)
     {
         ArgumentNullException.ThrowIfNull(build);
         (
@@ -86,15 +86,15 @@ public sealed partial class JobClaim
         ).Add(build);
     }
 
-    /// <inheritdoc cref="CommitWithStep(Func{TransactionBuilder, Task})"/>
-    public void CommitWithStep(Func<TransactionBuilder, ValueTask> build)
+    /// <inheritdoc cref="CommitWithStep(Func{LoomTransaction, Task})"/>
+    public void CommitWithStep(Func<LoomTransaction, ValueTask> build)
     {
         ArgumentNullException.ThrowIfNull(build);
         CommitWithStep(transaction => build(transaction).AsTask());
     }
 
-    /// <inheritdoc cref="CommitWithStep(Func{TransactionBuilder, Task})"/>
-    public void CommitWithStep(Action<TransactionBuilder> build)
+    /// <inheritdoc cref="CommitWithStep(Func{LoomTransaction, Task})"/>
+    public void CommitWithStep(Action<LoomTransaction> build)
     {
         ArgumentNullException.ThrowIfNull(build);
         CommitWithStep(transaction =>

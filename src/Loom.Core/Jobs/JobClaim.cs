@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A job that this worker holds. The claim lasts as long as the worker lives, however long the job runs.</summary>
 /// <remarks>
@@ -83,22 +83,22 @@ public sealed partial class JobClaim
     /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
     public ValueTask<TransactionResult> HeartbeatAsync<T>(
         T progress,
-        Action<TransactionBuilder> build,
+        Action<LoomTransaction> build,
         CancellationToken cancellationToken = default
     ) => SaveAsync(progress, build ?? throw new ArgumentNullException(nameof(build)), cancellationToken);
 
-    /// <inheritdoc cref="HeartbeatAsync{T}(T, Action{TransactionBuilder}, CancellationToken)"/>
+    /// <inheritdoc cref="HeartbeatAsync{T}(T, Action{LoomTransaction}, CancellationToken)"/>
     [OverloadResolutionPriority(1)]
     public ValueTask<TransactionResult> HeartbeatAsync<T>(
         T progress,
-        Func<TransactionBuilder, Task> build,
+        Func<LoomTransaction, Task> build,
         CancellationToken cancellationToken = default
     ) => SaveAsync(progress, build ?? throw new ArgumentNullException(nameof(build)), cancellationToken);
 
-    /// <inheritdoc cref="HeartbeatAsync{T}(T, Action{TransactionBuilder}, CancellationToken)"/>
+    /// <inheritdoc cref="HeartbeatAsync{T}(T, Action{LoomTransaction}, CancellationToken)"/>
     public ValueTask<TransactionResult> HeartbeatAsync<T>(
         T progress,
-        Func<TransactionBuilder, ValueTask> build,
+        Func<LoomTransaction, ValueTask> build,
         CancellationToken cancellationToken = default
     ) => SaveAsync(progress, build ?? throw new ArgumentNullException(nameof(build)), cancellationToken);
 
@@ -116,20 +116,20 @@ public sealed partial class JobClaim
     /// <returns>If the conditions did not hold, it has not succeeded, and the worker still holds the job.</returns>
     /// <exception cref="FenceLostException">The claim has ended, or the job was cancelled; not applied.</exception>
     public ValueTask<TransactionResult> CompleteAsync(
-        Action<TransactionBuilder> build,
+        Action<LoomTransaction> build,
         CancellationToken cancellationToken = default
     ) => CompleteWithAsync(build, cancellationToken);
 
-    /// <inheritdoc cref="CompleteAsync(Action{TransactionBuilder}, CancellationToken)"/>
+    /// <inheritdoc cref="CompleteAsync(Action{LoomTransaction}, CancellationToken)"/>
     [OverloadResolutionPriority(1)]
     public ValueTask<TransactionResult> CompleteAsync(
-        Func<TransactionBuilder, Task> build,
+        Func<LoomTransaction, Task> build,
         CancellationToken cancellationToken = default
     ) => CompleteWithAsync(build, cancellationToken);
 
-    /// <inheritdoc cref="CompleteAsync(Action{TransactionBuilder}, CancellationToken)"/>
+    /// <inheritdoc cref="CompleteAsync(Action{LoomTransaction}, CancellationToken)"/>
     public ValueTask<TransactionResult> CompleteAsync(
-        Func<TransactionBuilder, ValueTask> build,
+        Func<LoomTransaction, ValueTask> build,
         CancellationToken cancellationToken = default
     ) => CompleteWithAsync(build, cancellationToken);
 

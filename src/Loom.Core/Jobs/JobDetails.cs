@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A job with its data, read at one revision.</summary>
 /// <param name="Info">State, attempts and times.</param>

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>An attempt that failed, or that was lost with its worker.</summary>
 /// <param name="Attempt">Its number, from 1. After a retry of a dead or cancelled job, the numbers begin again.</param>

@@ -1,6 +1,6 @@
 using Loom.Store.Jobs;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Chooses jobs for a list, or for a change in bulk. A job must match all that is set.</summary>
 public sealed record JobFilter

@@ -1,4 +1,6 @@
-namespace Loom.Store;
+using Loom.Store.Jobs;
+
+namespace Loom;
 
 /// <summary>What the store knows of a job, without its payload and progress.</summary>
 /// <param name="Queue">The job's queue.</param>
@@ -18,7 +20,7 @@ public sealed record JobInfo(string Queue, string Id, JobState State)
     public string? ConcurrencyKey { get; init; }
 
     /// <summary>The id of the job that has called this one. Null: it is no child.</summary>
-    public string? Parent => Jobs.JobKeys.ParentOf(Id);
+    public string? Parent => JobKeys.ParentOf(Id);
 
     /// <summary>The queue of <see cref="Parent"/>.</summary>
     public string? ParentQueue { get; init; }

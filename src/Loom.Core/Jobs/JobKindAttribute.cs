@@ -1,7 +1,7 @@
 using System.Reflection;
 using Loom.Store.Jobs;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Gives a type of payload the name under which its jobs are stored. Without it, the kind is the type's full name, such

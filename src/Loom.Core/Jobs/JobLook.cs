@@ -1,4 +1,4 @@
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Jobs;
 
@@ -88,12 +88,12 @@ internal sealed class JobLook(WorkerParts worker)
             .JobAsync(id, [.. causes.Select(JobReads.Count)], stop)
             .ConfigureAwait(false);
         bool runs = job?.State == JobState.Running;
-        bool isWoken = ((RangeResult)counts[0]).Count > 0 && !runs;
+        bool isWoken = ((RangeResult)counts[0]).TotalCount > 0 && !runs;
         List<Compare> conditions = [.. StoredJob.ConditionsOf(keys, id, job)];
         List<Operation> writes =
         [
             .. causes
-                .Where((_, i) => i == 0 ? isWoken : ((RangeResult)counts[i]).Count > 0)
+                .Where((_, i) => i == 0 ? isWoken : ((RangeResult)counts[i]).TotalCount > 0)
                 .Select(cause => new DeleteOperation(cause)),
         ];
         JobRecord? next = job is null ? null : worker.Kept(isWoken ? job.Record.Woken(now) : job.Record, now);

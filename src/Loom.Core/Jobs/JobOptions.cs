@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>How one job is enqueued.</summary>
 public sealed record JobOptions

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A queue at one revision. A child counts as a job, unless it is dead or cancelled.</summary>
 public sealed record JobQueueStatus

@@ -14,7 +14,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         (transaction, token) => store.TransactAsync(transaction, consistency, token);
 
     public static KeyValue? PairOf(OperationResult result) =>
-        result is RangeResult { Pairs: [KeyValue pair] } ? pair : null;
+        result is RangeResult { KeyValues: [KeyValue pair] } ? pair : null;
 
     /// <summary>The least key after this one.</summary>
     public static byte[] After(ReadOnlyMemory<byte> key) => [.. key.Span, 0];
@@ -27,7 +27,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         while (
             (
                 await RangeAsync(run, new RangeQuery(rest) { Limit = 1, KeysOnly = true }, token).ConfigureAwait(false)
-            ).Pairs
+            ).KeyValues
                 is [KeyValue first]
         )
         {
@@ -90,7 +90,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         await foreach (RangeResult page in PagesAsync(newer, token).ConfigureAwait(false))
         {
             revision = revision == 0 ? page.Revision.Number : revision;
-            pairs.AddRange(page.Pairs);
+            pairs.AddRange(page.KeyValues);
         }
 
         entries.Add(steps, pairs, revision);
@@ -154,7 +154,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     }
 
     public IAsyncEnumerable<KeyValue> PairsAsync(RangeQuery query, CancellationToken token) =>
-        PagesAsync(query, token).SelectMany(page => page.Pairs);
+        PagesAsync(query, token).SelectMany(page => page.KeyValues);
 
     /// <summary>A range in pages, all at the query's revision or at that of the first page. There is at least one.</summary>
     /// <param name="query">In the order of the keys.</param>
@@ -171,7 +171,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
             RangeResult page = await PageAsync(query with { Limit = PageSize, SkipsCount = true }, later, token)
                 .ConfigureAwait(false);
             yield return page;
-            if (!page.More || page.Pairs.Count == 0)
+            if (!page.HasMore || page.KeyValues.Count == 0)
             {
                 yield break;
             }
@@ -179,7 +179,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
             later = [];
             query = query with
             {
-                Range = query.Range with { Start = After(page.Pairs[^1].Key) },
+                Range = query.Range with { Start = After(page.KeyValues[^1].Key) },
                 Revision = query.Revision.Number == 0 ? page.Revision : query.Revision,
             };
         }
@@ -214,13 +214,13 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
             RangeResult page = await PageAsync(sorted, [], token).ConfigureAwait(false);
 
             // The page may have only a part of its last revision.
-            Revision cut = page.More ? page.Pairs[^1].ModRevision : default;
-            foreach (KeyValue pair in page.Pairs.TakeWhile(pair => pair.ModRevision != cut))
+            Revision cut = page.HasMore ? page.KeyValues[^1].ModRevision : default;
+            foreach (KeyValue pair in page.KeyValues.TakeWhile(pair => pair.ModRevision != cut))
             {
                 yield return pair;
             }
 
-            if (!page.More)
+            if (!page.HasMore)
             {
                 yield break;
             }

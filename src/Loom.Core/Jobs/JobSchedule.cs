@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A recurring job.</summary>
 /// <param name="Name">Its name in the queue. The ids of its jobs are <c>NAME@TIME</c>.</param>

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>How a schedule enqueues its jobs.</summary>
 public sealed record JobScheduleOptions

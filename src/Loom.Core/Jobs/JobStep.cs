@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>One line of a job's timeline: a step, a wait or a child. A step appears when it has ended, or has run for 250 ms.</summary>
 /// <param name="Name">As the handler has given it.</param>

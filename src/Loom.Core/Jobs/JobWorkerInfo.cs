@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Loom.Store.Jobs;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A worker of a queue, as it has described itself.</summary>
 /// <param name="Name">See <see cref="JobWorkerOptions.Name"/>.</param>

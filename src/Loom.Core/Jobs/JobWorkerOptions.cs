@@ -1,6 +1,7 @@
+using Loom.Store.Jobs;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Settings of a worker.</summary>
 public sealed class JobWorkerOptions
@@ -81,16 +82,16 @@ public sealed class JobWorkerOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(Concurrency, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(Concurrency, 10_000);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(TimeToLive, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(TimeToLive, Jobs.JobRecord.LongestWait);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(TimeToLive, JobRecord.LongestWait);
         JobOptions.CheckWait(RetryDelay);
         JobOptions.CheckWait(MaxRetryDelay);
         ArgumentOutOfRangeException.ThrowIfLessThan(KeepDone, TimeSpan.FromMinutes(1));
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(KeepDone, Jobs.JobRecord.LongestWait);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(KeepDone, JobRecord.LongestWait);
         JobOptions.CheckWait(TakeoverDelay);
         ArgumentOutOfRangeException.ThrowIfLessThan(DrainTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(DrainTimeout, TimeSpan.FromDays(1));
         ArgumentOutOfRangeException.ThrowIfLessThan(KeepDead, TimeSpan.FromMinutes(1));
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(KeepDead, Jobs.JobRecord.LongestWait);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(KeepDead, JobRecord.LongestWait);
         JobOptions.CheckTimeout(Timeout);
         JobWorkerOptions copy = (JobWorkerOptions)MemberwiseClone();
         copy.Kinds = Kinds?.ToHashSet(StringComparer.Ordinal);

@@ -1,5 +1,5 @@
 using Loom.Store.Records;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Jobs;
 
@@ -61,7 +61,7 @@ internal sealed class Journal(HeldJob held)
         StepRecord entry,
         Compare[]? conditions = null,
         Operation[]? more = null,
-        Func<TransactionBuilder, Task>? commit = null
+        Func<LoomTransaction, Task>? commit = null
     )
     {
         entry = entry with

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>The way from a store to its queues.</summary>
 public static class LoomJobExtensions

@@ -1,6 +1,6 @@
 using Loom.Store.Jobs;
 
-namespace Loom.Store;
+namespace Loom;
 
 // What an operator does to jobs, and to the whole queue.
 public sealed partial class LoomJobs
@@ -69,7 +69,7 @@ public sealed partial class LoomJobs
     }
 
     /// <summary>Adds a cancel to a transaction. It does nothing where <see cref="CancelAsync"/> would return false: read the job to know.</summary>
-    public void Cancel(TransactionBuilder transaction, string id)
+    public void Cancel(LoomTransaction transaction, string id)
     {
         ArgumentNullException.ThrowIfNull(transaction);
         JobKeys.CheckId(id, nameof(id));

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom;
 
 // The ways into the queue.
 public sealed partial class LoomJobs
@@ -15,7 +15,7 @@ public sealed partial class LoomJobs
     /// <see cref="JobOptions.SkipIfTaken"/> is set.
     /// </param>
     /// <returns>The job's id.</returns>
-    public string Enqueue<T>(TransactionBuilder transaction, T payload, JobOptions? options = null)
+    public string Enqueue<T>(LoomTransaction transaction, T payload, JobOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(transaction);
         transaction.LacksDate |= LacksDateFor(options);

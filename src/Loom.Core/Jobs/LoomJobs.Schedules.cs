@@ -1,8 +1,8 @@
 using System.Text;
 using Loom.Store.Jobs;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
-namespace Loom.Store;
+namespace Loom;
 
 public sealed partial class LoomJobs
 {

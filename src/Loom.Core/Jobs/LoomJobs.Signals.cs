@@ -1,7 +1,7 @@
 using Loom.Store.Jobs;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 // Signals, and the two ways to change one job: by itself, and in the caller's transaction.
 public sealed partial class LoomJobs
@@ -34,7 +34,7 @@ public sealed partial class LoomJobs
             byte[] key = SignalKey(id, name, job);
             KeyValue? sent = (
                 await JobReads.RangeAsync(run, KeyRange.Single(key), cancellationToken).ConfigureAwait(false)
-            ).Pairs.SingleOrDefault();
+            ).KeyValues.SingleOrDefault();
             Transaction send = new(
                 [job!.Unchanged, Conditions.ModRevision(key) == (sent?.ModRevision ?? default)],
                 SignalWrites(job, name, sent, bytes),
@@ -50,7 +50,7 @@ public sealed partial class LoomJobs
     }
 
     /// <summary>Adds a signal to a transaction. If <see cref="SignalAsync"/> would refuse it, the commit fails with that error.</summary>
-    public void Signal<T>(TransactionBuilder transaction, string id, string name, T value)
+    public void Signal<T>(LoomTransaction transaction, string id, string name, T value)
     {
         ArgumentNullException.ThrowIfNull(transaction);
         byte[] bytes = SignalOf(id, name, value);
@@ -93,7 +93,7 @@ public sealed partial class LoomJobs
 
     /// <summary>The transaction reads the job, so it runs again if the job changes before the commit.</summary>
     private Task PlanAsync(
-        TransactionBuilder transaction,
+        LoomTransaction transaction,
         string id,
         Func<StoredJob?, Reader, ValueTask<List<Operation>>> change
     ) =>

@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
+using Loom.Store.Model;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A queue of jobs in the store, with its workers. Jobs outlive the server and the datacenter that run them: another
@@ -55,7 +56,7 @@ public sealed partial class LoomJobs
 
     internal JobReads Reads { get; }
 
-    internal Model.StoreHistory History => store?.History() ?? Model.StoreHistory.Endless;
+    internal StoreHistory History => store?.History() ?? StoreHistory.Endless;
 
     private SharedEntries Shared => LazyInitializer.EnsureInitialized(ref field, () => new(run));
 
@@ -198,9 +199,10 @@ public sealed partial class LoomJobs
         [
             .. (await run(new([], reads, []), cancellationToken).ConfigureAwait(false)).Results.Cast<RangeResult>(),
         ];
-        long Count(JobState state) => folders.Zip(read).Sum(one => one.First.State == state ? one.Second.Count : 0);
+        long Count(JobState state) =>
+            folders.Zip(read).Sum(one => one.First.State == state ? one.Second.TotalCount : 0);
         QueueControl control = read[^1]
-            .Pairs.Aggregate(new QueueControl(), (all, pair) => all.With(Keys.Control.IdOf(pair.Key), pair));
+            .KeyValues.Aggregate(new QueueControl(), (all, pair) => all.With(Keys.Control.IdOf(pair.Key), pair));
         return new JobQueueStatus
         {
             Waiting = Count(JobState.Waiting),

@@ -17,7 +17,11 @@ internal static class QueueSurvey
     {
         List<string> names = [];
         KeyRange rest = KeyRange.Prefix(JobKeys.Root);
-        for (int reads = 0; store.Range(new(rest) { Limit = 1, KeysOnly = true }).Pairs is [KeyValue first]; reads++)
+        for (
+            int reads = 0;
+            store.Range(new(rest) { Limit = 1, KeysOnly = true }).KeyValues is [KeyValue first];
+            reads++
+        )
         {
             if (reads == MostQueues)
             {
@@ -74,7 +78,7 @@ internal static class QueueSurvey
         DateTimeOffset now = store.Time.GetUtcNow();
         IEnumerable<KeyValue> parked = store
             .Range(new(keys.Timer.All) { Limit = Sample, KeysOnly = true })
-            .Pairs.Select(pair =>
+            .KeyValues.Select(pair =>
                 keys.TimerOf(pair.Key) is { } timer && timer.Time <= now ? store.Get(keys.Parked[timer.Id]) : null
             )
             .OfType<KeyValue>();
@@ -82,7 +86,7 @@ internal static class QueueSurvey
         [
             .. store
                 .Range(new(keys.Ready.All) { Limit = Sample })
-                .Pairs.Concat(parked)
+                .KeyValues.Concat(parked)
                 .Select(pair => JobRecord.Read(pair.Value)),
         ];
 

@@ -127,8 +127,8 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
                 SkipsCount = true,
             };
             RangeResult page = await worker.Store.RangeAsync(query, ReadConsistency.Local, stop).ConfigureAwait(false);
-            cursor = page is { More: true, Pairs: [.., var last] } ? JobReads.After(last.Key) : null;
-            foreach (KeyValue pair in page.Pairs)
+            cursor = page is { HasMore: true, KeyValues: [.., var last] } ? JobReads.After(last.Key) : null;
+            foreach (KeyValue pair in page.KeyValues)
             {
                 (DateTimeOffset Time, string Id, bool)? timer = keys.TimerOf(pair.Key);
                 if (timer?.Time > now)

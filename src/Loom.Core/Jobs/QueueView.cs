@@ -183,7 +183,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
             bool needsUpkeep = false;
             foreach (WatchEvent change in batch.Events)
             {
-                needsUpkeep |= Apply(change.Pair, change.Kind == WatchEventKind.Put);
+                needsUpkeep |= Apply(change.KeyValue, change.Kind == WatchEventKind.Put);
             }
 
             ReleaseUpTo(mirror.Revision);

@@ -67,7 +67,7 @@ internal sealed class QueueWatch(ILoomStore store, LoomJobs queue, QueueView vie
                 )
                 {
                     loaded = loaded.Number == 0 ? page.Revision : loaded;
-                    pairs.AddRange(page.Pairs);
+                    pairs.AddRange(page.KeyValues);
                 }
             }
 

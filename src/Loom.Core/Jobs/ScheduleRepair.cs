@@ -1,4 +1,4 @@
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Jobs;
 

@@ -28,7 +28,7 @@ internal sealed class SharedEntries(TransactionRunner run)
         refusal.Code
             is LoomErrorCode.RequestTooLarge
                 or LoomErrorCode.TooManyOperations
-                or LoomErrorCode.TooMuchWork
+                or LoomErrorCode.RequestTooExpensive
                 or LoomErrorCode.ResponseTooLarge;
 
     /// <summary>The transactions as a tree. The store limits the lists along one path, and not their sum.</summary>

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A signal has not come in time, or a step or a child that may fail has failed. Each run of the handler gets it at the

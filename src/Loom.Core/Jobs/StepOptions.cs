@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>How one step is tried. Its undo gets as many attempts, and the same time limit.</summary>
 public sealed record StepOptions

@@ -359,13 +359,13 @@ internal sealed class StepWork(HandlerRun run)
 
         public required TimeSpan? Timeout { get; init; }
 
-        public Func<TransactionBuilder, Task>? Commit { get; private set; }
+        public Func<LoomTransaction, Task>? Commit { get; private set; }
 
-        public void Add(Func<TransactionBuilder, Task> build)
+        public void Add(Func<LoomTransaction, Task> build)
         {
             lock (gate)
             {
-                Func<TransactionBuilder, Task>? earlier = Commit;
+                Func<LoomTransaction, Task>? earlier = Commit;
                 Commit = async transaction =>
                 {
                     // It belongs to the step: it has the step's idempotency key, and must not wait for the step's end.

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Jobs;
 

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Runs a transaction on a cluster, as <see cref="ILoomKeys.TransactAsync(Transaction, ReadConsistency?, CancellationToken)"/>

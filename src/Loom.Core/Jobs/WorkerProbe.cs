@@ -62,8 +62,8 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueWatch watch, QueueUpk
             Limit = 1,
         };
         return revision > 0
-            && await ReadAsync(newer).ConfigureAwait(false) is { Pairs.Count: 0, Count: var all }
-            && all - (await ReadAsync(new(keys.Timer.All) { CountOnly = true }).ConfigureAwait(false)).Count
+            && await ReadAsync(newer).ConfigureAwait(false) is { KeyValues.Count: 0, TotalCount: var all }
+            && all - (await ReadAsync(new(keys.Timer.All) { CountOnly = true }).ConfigureAwait(false)).TotalCount
                 >= mirrored;
     }
 

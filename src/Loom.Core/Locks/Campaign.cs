@@ -61,7 +61,9 @@ internal sealed class Campaign
                 return hold;
             }
             catch (LoomException exception)
-                when (exception.Code is LoomErrorCode.ClaimLost or LoomErrorCode.LeaseNotFound && tries < MaxClaims)
+                when (exception.Code is LoomErrorCode.LockWaitAborted or LoomErrorCode.LeaseNotFound
+                    && tries < MaxClaims
+                )
             {
                 log.LogWarning(
                     StoreEvents.PlaceInQueueLost,
@@ -106,7 +108,7 @@ internal sealed class Campaign
             StoreInfo info = await store.GetInfoAsync(lives.Token).ConfigureAwait(false);
             return lease.Lives
                 ? new LockHandle(store, Name, lease, claim, info.Epoch, at, log)
-                : throw FenceErrors.ClaimLost(claim.Key);
+                : throw FenceErrors.LockWaitAborted(claim.Key);
         }
         catch (OperationCanceledException exception)
         {
@@ -120,7 +122,7 @@ internal sealed class Campaign
 
             cancellationToken.ThrowIfCancellationRequested();
             throw lease.Lost.IsCancellationRequested
-                ? FenceErrors.ClaimLost(Line.KeyOf(lease.Id))
+                ? FenceErrors.LockWaitAborted(Line.KeyOf(lease.Id))
                 : new OperationCanceledException("The wait has timed out.", exception, timeout);
         }
     }

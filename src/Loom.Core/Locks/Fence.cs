@@ -1,4 +1,4 @@
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Locks;
 
@@ -57,7 +57,8 @@ internal sealed class Fence(FencingToken token)
         }
 
         bool stood =
-            result.Results is [RangeResult { Pairs: [KeyValue claim] }, ..] && claim.CreateRevision == token.Revision;
+            result.Results is [RangeResult { KeyValues: [KeyValue claim] }, ..]
+            && claim.CreateRevision == token.Revision;
         return stood ? result with { Results = [.. result.Results.Skip(1)] } : null;
     }
 

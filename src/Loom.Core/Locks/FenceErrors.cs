@@ -39,9 +39,9 @@ internal static class FenceErrors
     public static string InQueue(ReadOnlyMemory<byte> key) =>
         $"The key {Encoding.UTF8.GetString(key.Span)} is no claim, but begins with the name of the lock and a '/'. Such a key blocks the lock for as long as it exists.";
 
-    public static LoomException ClaimLost(ReadOnlyMemory<byte> key) =>
+    public static LoomException LockWaitAborted(ReadOnlyMemory<byte> key) =>
         new(
-            LoomErrorCode.ClaimLost,
+            LoomErrorCode.LockWaitAborted,
             $"the claim {Encoding.UTF8.GetString(key.Span)} has gone before its turn came: its lease ended, or its key was deleted. Nothing is held. Enter again, with a lease that is renewed in time."
         );
 }

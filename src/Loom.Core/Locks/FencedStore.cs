@@ -1,7 +1,7 @@
 using Loom.Store.Locks;
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Writes under a fence: each one carries the condition that its holder's claim stands into the log, where every
@@ -93,7 +93,7 @@ public sealed class FencedStore : ILoomKeys
             : new DeleteResult
             {
                 Revision = result.Revision,
-                Deleted = 0,
+                DeletedCount = 0,
                 Deduplicated = true,
             };
     }

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A place in a line: a key with a lease, whose create revision is the place.</summary>
 /// <param name="Key">The name, <c>/</c>, and the lease in lowercase hexadecimal digits, as etcd's recipes write

@@ -3,11 +3,11 @@ using Loom.Store.Diagnostics;
 using Loom.Store.Locks;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A lock that is held, or an election that was won, until it is disposed of or lost. Its lease renews itself. Write
-/// through <see cref="Store"/>: then a holder that has lost it without knowing cannot write.
+/// through <see cref="Fenced"/>: then a holder that has lost it without knowing cannot write.
 /// Safe from any thread.
 /// </summary>
 public sealed class LockHandle : IAsyncDisposable
@@ -38,8 +38,8 @@ public sealed class LockHandle : IAsyncDisposable
         this.log = log;
         Name = name;
         WonAt = since;
-        Token = new FencingToken(epoch, claim.CreateRevision, claim.Key);
-        Store = new FencedStore(store, Token, lease.History, lost: OnRefused)
+        FencingToken = new FencingToken(epoch, claim.CreateRevision, claim.Key);
+        Fenced = new FencedStore(store, FencingToken, lease.History, lost: OnRefused)
         {
             Queue = Encoding.UTF8.GetBytes(name + "/"),
         };
@@ -50,21 +50,21 @@ public sealed class LockHandle : IAsyncDisposable
     public string Name { get; }
 
     /// <summary>The fencing token: greater than that of every earlier holder of the name.</summary>
-    public FencingToken Token { get; }
+    public FencingToken FencingToken { get; }
 
     /// <summary>The lease under the claim: a key that is put with it goes when the hold does.</summary>
     public long Lease => lease.Id;
 
     /// <summary>Writes that are refused once the hold is lost. Reads need no fence: use the store.</summary>
-    public FencedStore Store { get; }
+    public FencedStore Fenced { get; }
 
     /// <summary>
     /// Cancelled when the hold is lost (its lease has ended, its key was deleted, or the last renewal that was
     /// confirmed was sent so long ago that the lease may have ended), and when it is disposed of.
     /// It comes before another holder can have begun, unless this process or machine was stopped meanwhile: that is
-    /// what <see cref="Store"/> is for.
+    /// what <see cref="Fenced"/> is for.
     /// </summary>
-    public CancellationToken Lost => lease.Lost;
+    public CancellationToken LostToken => lease.Lost;
 
     /// <summary>Whether the hold is believed to stand, by this process's clock as well.</summary>
     public bool IsHeld => lease.Lives;
@@ -82,13 +82,13 @@ public sealed class LockHandle : IAsyncDisposable
     /// Puts another value into the claim's key, which all may read: where the leader is to be found, say.
     /// </summary>
     /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
-    public ValueTask<Revision> ProclaimAsync(
+    public ValueTask<Revision> SetValueAsync(
         ReadOnlyMemory<byte> value,
         CancellationToken cancellationToken = default
-    ) => Store.PutAsync(claim.Key, value, claim.Lease, cancellationToken);
+    ) => Fenced.PutAsync(claim.Key, value, claim.Lease, cancellationToken);
 
     /// <summary>
-    /// Releases the lock: its key is deleted, and the next waiter gets the lock at once. Cancels <see cref="Lost"/>
+    /// Releases the lock: its key is deleted, and the next waiter gets the lock at once. Cancels <see cref="LostToken"/>
     /// first. If the cluster cannot be reached, it returns within 3 s. The key is then deleted when the cluster responds
     /// again, or when the lease has expired. Never throws.
     /// </summary>
@@ -130,7 +130,7 @@ public sealed class LockHandle : IAsyncDisposable
                         stopped
                     )
                     .ConfigureAwait(false);
-                if (range.Pairs is not [KeyValue pair] || pair.CreateRevision != claim.CreateRevision)
+                if (range.KeyValues is not [KeyValue pair] || pair.CreateRevision != claim.CreateRevision)
                 {
                     break;
                 }
@@ -149,7 +149,7 @@ public sealed class LockHandle : IAsyncDisposable
 
     private async ValueTask LoseAsync(string why)
     {
-        log.LogWarning(StoreEvents.LockLost, "The hold of {Name} ({Token}) is lost: {Why}.", Name, Token, why);
+        log.LogWarning(StoreEvents.LockLost, "The hold of {Name} ({Token}) is lost: {Why}.", Name, FencingToken, why);
         await lease.LoseAsync(why).ConfigureAwait(false);
     }
 

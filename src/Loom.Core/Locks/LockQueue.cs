@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Loom.Store.Locks;
 using Loom.Store.Model;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// The queue in which etcd's recipes for locks and elections wait, with the same keys as theirs. Each claim is a key
@@ -79,7 +79,7 @@ internal sealed class LockQueue
                 return new LockEntry(key, result.Revision, lease, value, result.Revision, Entered: true);
             }
 
-            if (result.Results is [RangeResult { Pairs: [KeyValue pair] }])
+            if (result.Results is [RangeResult { KeyValues: [KeyValue pair] }])
             {
                 return new LockEntry(key, pair.CreateRevision, lease, pair.Value, result.Revision, Entered: false);
             }
@@ -99,14 +99,14 @@ internal sealed class LockQueue
     /// Waits until the claim comes first, and returns the revision at which that was seen. Only the deletion of the
     /// claim right before it wakes a waiter up. So no waiter starves, and there is no thundering herd.
     /// </summary>
-    /// <exception cref="LoomException">ClaimLost: the claim's own key has gone, because its lease ended or a client
+    /// <exception cref="LoomException">LockWaitAborted: the claim's own key has gone, because its lease ended or a client
     /// deleted it. Or the member that waits has stopped or failed.</exception>
     public async ValueTask<Revision> WaitAsync(LockEntry claim, CancellationToken cancellationToken = default) =>
         await TryWaitAsync(claim, cancellationToken, cancellationToken).ConfigureAwait(false);
 
     /// <summary>Rewrites the value of a claim's key, with its lease, as long as it is that claim's.</summary>
     /// <returns>Whether it was, and the revision.</returns>
-    public async ValueTask<(bool Holds, Revision Revision)> ProclaimAsync(
+    public async ValueTask<(bool Holds, Revision Revision)> SetValueAsync(
         LockEntry claim,
         ReadOnlyMemory<byte> value,
         CancellationToken cancellationToken = default
@@ -130,7 +130,7 @@ internal sealed class LockQueue
     }
 
     /// <summary>The claim that comes first; null: there is none. Default consistency: linearizable.</summary>
-    public async ValueTask<LeaderSeen?> FirstAsync(
+    public async ValueTask<ElectionLeader?> FirstAsync(
         ReadConsistency? consistency = null,
         CancellationToken cancellationToken = default
     )
@@ -138,7 +138,7 @@ internal sealed class LockQueue
         RangeResult range = await store
             .RangeAsync(First, consistency ?? ReadConsistency.Linearizable, cancellationToken)
             .ConfigureAwait(false);
-        return range.Pairs is [KeyValue leader] ? new LeaderSeen(leader, range.Revision) : null;
+        return range.KeyValues is [KeyValue leader] ? new ElectionLeader(leader, range.Revision) : null;
     }
 
     /// <summary>The first key on this replica, if it is no claim. Null: it is one, or the replica cannot tell.</summary>
@@ -148,7 +148,7 @@ internal sealed class LockQueue
         {
             // The claim of a longer name ends in the same way.
             return
-                await FirstAsync(ReadConsistency.Local).ConfigureAwait(false) is { Leader: var first }
+                await FirstAsync(ReadConsistency.Local).ConfigureAwait(false) is { KeyValue: var first }
                 && !first.Key.Span.EndsWith(SuffixOf(first.Lease).Span)
                 ? first
                 : null;
@@ -165,25 +165,27 @@ internal sealed class LockQueue
     /// however quickly they follow each other. Where history was compacted meanwhile, it goes on with what is there.
     /// </summary>
     /// <exception cref="LoomException">The member has stopped or failed.</exception>
-    public async IAsyncEnumerable<LeaderSeen> ObserveAsync(
+    public async IAsyncEnumerable<ElectionLeader> ObserveAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        LeaderSeen? last = null;
+        ElectionLeader? last = null;
         while (true)
         {
             StoreHistory history = store.History();
             RangeResult range = await store
                 .RangeAsync(First, ReadConsistency.Linearizable, cancellationToken)
                 .ConfigureAwait(false);
-            LeaderSeen? seen = range.Pairs is [KeyValue first] ? new LeaderSeen(first, range.Revision) : null;
-            if (seen is not null && seen.Leader.ModRevision != last?.Leader.ModRevision)
+            ElectionLeader? seen = range.KeyValues is [KeyValue first]
+                ? new ElectionLeader(first, range.Revision)
+                : null;
+            if (seen is not null && seen.KeyValue.ModRevision != last?.KeyValue.ModRevision)
             {
                 yield return last = seen;
             }
 
             // Without a claim, watch for the next one. Otherwise, watch the key of the first claim.
-            WatchQuery query = new(seen is null ? KeyRange.Prefix(prefix) : KeyRange.Single(seen.Leader.Key))
+            WatchQuery query = new(seen is null ? KeyRange.Prefix(prefix) : KeyRange.Single(seen.KeyValue.Key))
             {
                 From = range.Revision.Next,
                 History = history,
@@ -202,7 +204,7 @@ internal sealed class LockQueue
                         break;
                     }
 
-                    yield return last = new LeaderSeen(change.Pair, watch.Current.Current);
+                    yield return last = new ElectionLeader(change.KeyValue, watch.Current.StoreRevision);
                 }
             }
 
@@ -278,11 +280,11 @@ internal sealed class LockQueue
             .TransactAsync(look, ReadConsistency.AtLeast(claim.Revision), cancellationToken)
             .ConfigureAwait(false);
         if (
-            result.Results is not [RangeResult { Pairs: [KeyValue own] }, RangeResult { Pairs: var others }]
+            result.Results is not [RangeResult { KeyValues: [KeyValue own] }, RangeResult { KeyValues: var others }]
             || own.CreateRevision != claim.CreateRevision
         )
         {
-            throw FenceErrors.ClaimLost(claim.Key);
+            throw FenceErrors.LockWaitAborted(claim.Key);
         }
 
         return (others is [KeyValue other] ? other.Key : default, result.Revision);
@@ -321,7 +323,7 @@ internal sealed class LockQueue
         CancellationToken cancellationToken
     )
     {
-        WatchQuery query = new(KeyRange.Single(key)) { From = after.Next, Puts = false };
+        WatchQuery query = new(KeyRange.Single(key)) { From = after.Next, IncludePuts = false };
         await using IAsyncEnumerator<WatchBatch> watch = store
             .WatchAsync(query, cancellationToken)
             .GetAsyncEnumerator(cancellationToken);

@@ -1,6 +1,6 @@
 using Loom.Store.Locks;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// An election: a lock whose holder publishes a value, which every client can read and follow. It uses the same queue
@@ -22,17 +22,17 @@ public sealed class LoomElection
     public string Name => candidacy.Name;
 
     /// <summary>
-    /// Waits until this candidate leads; <paramref name="value"/> is what it says (<see cref="LockHandle.ProclaimAsync"/>
+    /// Waits until this candidate leads; <paramref name="value"/> is what it says (<see cref="LockHandle.SetValueAsync"/>
     /// changes it). Cancelling leaves no candidate behind. Dispose of the hold to resign.
     /// </summary>
-    /// <exception cref="LoomException">NoQuorum and the like, after tries for about two seconds; ClaimLost.</exception>
+    /// <exception cref="LoomException">NoQuorum and the like, after tries for about two seconds; LockWaitAborted.</exception>
     public async ValueTask<LockHandle> CampaignAsync(
         ReadOnlyMemory<byte> value,
         CancellationToken cancellationToken = default
     ) => (await candidacy.RunAsync(value, CancellationToken.None, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>The leader and its value; null: there is no leader. Default consistency: linearizable.</summary>
-    public ValueTask<LeaderSeen?> GetLeaderAsync(
+    public ValueTask<ElectionLeader?> GetLeaderAsync(
         ReadConsistency? consistency = null,
         CancellationToken cancellationToken = default
     ) => candidacy.Line.FirstAsync(consistency, cancellationToken);
@@ -40,6 +40,6 @@ public sealed class LoomElection
     /// <summary>
     /// The leader and its value, now and after each change. Nothing is sent while there is no leader.
     /// </summary>
-    public IAsyncEnumerable<LeaderSeen> ObserveAsync(CancellationToken cancellationToken = default) =>
+    public IAsyncEnumerable<ElectionLeader> ObserveAsync(CancellationToken cancellationToken = default) =>
         candidacy.Line.ObserveAsync(cancellationToken);
 }

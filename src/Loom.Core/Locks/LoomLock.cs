@@ -1,6 +1,6 @@
 using Loom.Store.Locks;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A lock that one process of the fleet holds at a time, for as long as it renews its lease. Waiters stand in the same
@@ -9,10 +9,10 @@ namespace Loom.Store;
 /// One object serves any number of acquirers, from any thread; it is not re-entrant.
 /// </summary>
 /// <remarks>
-/// <b>What it promises.</b> As long as <see cref="LockHandle.Lost"/> has not been cancelled and this process was not
+/// <b>What it promises.</b> As long as <see cref="LockHandle.LostToken"/> has not been cancelled and this process was not
 /// stopped, no other process holds the lock. A lock with a lease cannot promise more: a process that is stopped for
 /// longer than its lease loses the lock, and does not know it when it wakes up. Therefore write through
-/// <see cref="LockHandle.Store"/>, which refuses such writes. Give <see cref="LockHandle.Token"/> to other systems that
+/// <see cref="LockHandle.Fenced"/>, which refuses such writes. Give <see cref="LockHandle.FencingToken"/> to other systems that
 /// you change, so that they can refuse them too.
 /// </remarks>
 public sealed class LoomLock
@@ -25,7 +25,7 @@ public sealed class LoomLock
     /// <param name="store">The store; this member needs to lead nothing.</param>
     /// <param name="name">
     /// The claims' keys begin with it and a <c>/</c>. Keep your data elsewhere: any other key there blocks the lock.
-    /// <see cref="LockHandle.Store"/> refuses to put one, with <see cref="ArgumentException"/>.
+    /// <see cref="LockHandle.Fenced"/> refuses to put one, with <see cref="ArgumentException"/>.
     /// </param>
     /// <param name="options">Copied.</param>
     public LoomLock(ILoomStore store, string name, LoomLockOptions? options = null) =>
@@ -38,7 +38,7 @@ public sealed class LoomLock
     /// Waits until the lock is held. Cancelling leaves no claim behind. A claim that is lost while it waits begins
     /// again, three times in all.
     /// </summary>
-    /// <exception cref="LoomException">NoQuorum and the like, after tries for about two seconds; ClaimLost.</exception>
+    /// <exception cref="LoomException">NoQuorum and the like, after tries for about two seconds; LockWaitAborted.</exception>
     public async ValueTask<LockHandle> AcquireAsync(CancellationToken cancellationToken = default) =>
         (await candidacy.RunAsync(default, CancellationToken.None, cancellationToken).ConfigureAwait(false))!;
 

@@ -1,7 +1,7 @@
 using Loom.Store.Locks;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Settings of locks and elections.</summary>
 public sealed class LoomLockOptions

@@ -295,7 +295,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         catch (Exception exception)
             when (exception
                     is ObjectDisposedException
-                        or LoomException { Code: LoomErrorCode.Stopped or LoomErrorCode.Failed }
+                        or LoomException { Code: LoomErrorCode.Stopped or LoomErrorCode.MemberFailed }
             )
         {
             await LoseAsync("this member does not run any more: " + exception.Message).ConfigureAwait(false);
@@ -319,12 +319,12 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         long sent = time.GetTimestamp();
         LeaseRenewal renewal = await store.Leases.KeepAliveAsync(Id, stopped).ConfigureAwait(false);
-        if (renewal.Lives)
+        if (renewal.Exists)
         {
             Confirm(sent, renewal.TimeToLive);
         }
 
-        return renewal.Lives;
+        return renewal.Exists;
     }
 
     private void Confirm(long sent, TimeSpan timeToLive)

@@ -110,7 +110,7 @@ internal static class AuthErrorTable
             "Log in as another user; or delete it and add it with a password: loom user add NAME:PASSWORD."
         ),
         new(
-            LoomErrorCode.TooMuchAuth,
+            LoomErrorCode.AuthLimitExceeded,
             "too many users or roles",
             "A cluster holds at most 10,000 users, 10,000 roles, 1,000 roles of a user, 1,000 permissions of a role, and 8 MiB of all together.",
             "Let users share roles, and let permissions cover ranges."

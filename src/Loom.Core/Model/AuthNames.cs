@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>Names of users or roles, in ordinal order.</summary>
 /// <param name="Revision">The store's revision then.</param>

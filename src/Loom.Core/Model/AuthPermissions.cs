@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What a role permits, by range.</summary>
 /// <param name="Revision">The store's revision then.</param>

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>Whether callers are asked who they are.</summary>
 public sealed record AuthStatus

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What a user gets for his password.</summary>
 /// <param name="Revision">The store's revision then.</param>

@@ -74,7 +74,7 @@ internal static class Backlog
     private static bool Names(Compare compare, ReadOnlySpan<byte> family)
     {
         ReadOnlySpan<byte> key = compare.Range.Start.Span;
-        if (compare.Result != CompareResult.Equal || !HasKey(key))
+        if (compare.Operator != CompareOperator.Equal || !HasKey(key))
         {
             return false;
         }

@@ -1,17 +1,17 @@
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>One condition of a transaction; over a range it must hold for all keys in it.</summary>
 /// <param name="Range">The key or keys.</param>
 /// <param name="Target">What is compared.</param>
-/// <param name="Result">How.</param>
+/// <param name="Operator">How.</param>
 /// <param name="Number">Operand of Version, Create, Mod, Lease.</param>
 /// <param name="Value">Operand of Value.</param>
 public sealed record Compare(
     KeyRange Range,
     CompareTarget Target,
-    CompareResult Result,
+    CompareOperator Operator,
     long Number = 0,
     ReadOnlyMemory<byte> Value = default
 )
@@ -20,7 +20,7 @@ public sealed record Compare(
     public bool Equals(Compare? other) =>
         other is not null
         && Range == other.Range
-        && (Target, Result, Number) == (other.Target, other.Result, other.Number)
+        && (Target, Operator, Number) == (other.Target, other.Operator, other.Number)
         && Value.Span.SequenceEqual(other.Value.Span);
 
     /// <inheritdoc/>

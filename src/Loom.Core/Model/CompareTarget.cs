@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>What a compare looks at.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<CompareTarget>))]

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>
 /// Refuses the whole transaction with <see cref="LoomErrorCode.Conflict"/> if its branch is taken. Nothing is applied

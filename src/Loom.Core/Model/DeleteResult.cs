@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Result of a delete.</summary>
 public sealed record DeleteResult : OperationResult
@@ -7,7 +7,7 @@ public sealed record DeleteResult : OperationResult
     public required Revision Revision { get; init; }
 
     /// <summary>Number of keys deleted.</summary>
-    public required long Deleted { get; init; }
+    public required long DeletedCount { get; init; }
 
     /// <summary>The previous pairs if asked for.</summary>
     public IReadOnlyList<KeyValue> Previous { get; init; } = [];

@@ -69,7 +69,7 @@ internal static class ErrorTable
             "Call another member (loom: --endpoints HOST:PORT,HOST:PORT), or wait until this one is open again."
         ),
         new(
-            LoomErrorCode.Failed,
+            LoomErrorCode.MemberFailed,
             "member failed",
             "The member met an error after which it must not continue, such as a failed flush of its disk. It acknowledges nothing more. The other members continue.",
             "Read its log, repair the cause and start it again."
@@ -111,7 +111,7 @@ internal static class ErrorTable
             "Try again."
         ),
         new(
-            LoomErrorCode.BadMember,
+            LoomErrorCode.InvalidMember,
             "bad member",
             "There is no such member, or it cannot become the leader.",
             "Choose a connected voter; loom member list shows their ids."
@@ -159,13 +159,13 @@ internal static class ErrorTable
             "Choose another name, or move away what is there; loom backup save --force replaces a file."
         ),
         new(
-            LoomErrorCode.StateAwaited,
+            LoomErrorCode.NotInitialized,
             "no data yet",
             "This member has no data yet. It is waiting for its cluster to form, or copying data from another member. Or an import from etcd has not finished.",
             "Ask another member until then; loom status shows which ones respond."
         ),
         new(
-            LoomErrorCode.TooMuchWork,
+            LoomErrorCode.RequestTooExpensive,
             "too much work",
             "All writes wait while a transaction, or a delete that returns its previous pairs, is applied. So it may look at 1,000,000 keys and read 64 MiB of values. The keys of its largest delete do not count.",
             "Use smaller ranges, or read first and compare revisions in the transaction."
@@ -201,7 +201,7 @@ internal static class ErrorTable
             "Let keys share a lease, or revoke leases that are not needed."
         ),
         new(
-            LoomErrorCode.OlderMember,
+            LoomErrorCode.FeatureNotSupported,
             "older member",
             "The request needs a higher feature level than the cluster has, or the server is too old for it.",
             "Upgrade all members. Then raise the level that the message names: loom config set feature-level LEVEL. Send the request again."
@@ -219,7 +219,7 @@ internal static class ErrorTable
             "Read the keys again on another member, then watch there from the revision after that of the response."
         ),
         new(
-            LoomErrorCode.OtherCluster,
+            LoomErrorCode.ClusterMismatch,
             "other cluster",
             "The client's servers are now in another cluster, which was not restored from the client's. It may be empty.",
             "Restore the client's cluster: docs/operate/restore.md. The client then goes on by itself. If the other cluster is the right one, restart the client."
@@ -232,7 +232,7 @@ internal static class ErrorTable
             "Stop that work and acquire again. If it happens often, use a longer time to live."
         ),
         new(
-            LoomErrorCode.ClaimLost,
+            LoomErrorCode.LockWaitAborted,
             "claim lost",
             "The place in the queue for a lock or election was lost: its lease ended, or its key was deleted. Nothing is held.",
             "Acquire again, with a lease that is renewed in time."

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A write under a fence was refused in apply, by every replica alike: the claim of its holder does not stand any more

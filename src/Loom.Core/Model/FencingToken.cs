@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// What the holder of a lock shows with each write, so that a former holder cannot write any more: the key of its claim

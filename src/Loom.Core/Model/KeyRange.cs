@@ -1,6 +1,6 @@
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A range of keys in etcd's encoding: <paramref name="End"/> empty = the one key <paramref name="Start"/>; End = one

@@ -1,6 +1,6 @@
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>One version of a key (etcd's mvccpb.KeyValue).</summary>
 /// <param name="Key">The key.</param>

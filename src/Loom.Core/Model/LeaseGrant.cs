@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Result of a grant.</summary>
 /// <param name="Revision">The current revision: a grant adds none.</param>

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>All leases.</summary>
 /// <param name="Revision">The current revision.</param>

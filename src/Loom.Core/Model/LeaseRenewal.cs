@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Result of a renewal.</summary>
 /// <param name="Revision">The current revision when it was applied: a renewal adds none.</param>
@@ -7,5 +7,5 @@ namespace Loom.Store;
 public sealed record LeaseRenewal(Revision Revision, long Id, TimeSpan TimeToLive)
 {
     /// <summary>The lease lives.</summary>
-    public bool Lives => TimeToLive > TimeSpan.Zero;
+    public bool Exists => TimeToLive > TimeSpan.Zero;
 }

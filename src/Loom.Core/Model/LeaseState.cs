@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A lease as it is.</summary>
 public sealed record LeaseState
@@ -19,7 +19,7 @@ public sealed record LeaseState
     public TimeSpan Remaining { get; init; }
 
     /// <summary>What each renewal gives it.</summary>
-    public TimeSpan Granted { get; init; }
+    public TimeSpan TimeToLive { get; init; }
 
     /// <summary>The keys that are deleted when it ends, in order, if they were asked for.</summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> Keys { get; init; } = [];

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>What an error code means, and what to do: as <c>loom explain</c> and docs/reference/errors.md show it.</summary>
 /// <param name="Code">The code.</param>

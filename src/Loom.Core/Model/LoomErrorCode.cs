@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// What went wrong. Numbers are stable: LOOM1007 is <see cref="NoQuorum"/> for ever. <c>loom explain</c> gives
@@ -40,7 +40,7 @@ public enum LoomErrorCode
     Stopped = 1010,
 
     /// <summary>This replica failed and serves nothing more.</summary>
-    Failed = 1011,
+    MemberFailed = 1011,
 
     /// <summary>The revision has been compacted.</summary>
     Compacted = 1012,
@@ -61,7 +61,7 @@ public enum LoomErrorCode
     LeaderChanged = 1017,
 
     /// <summary>The named member does not exist or cannot take leadership.</summary>
-    BadMember = 1018,
+    InvalidMember = 1018,
 
     /// <summary>The store could not be opened; the message says what to do.</summary>
     CannotOpen = 1019,
@@ -94,10 +94,10 @@ public enum LoomErrorCode
     /// This member has no data yet: its cluster has not formed, or it copies data from another member. It serves no
     /// read until then.
     /// </summary>
-    StateAwaited = 1026,
+    NotInitialized = 1026,
 
     /// <summary>Applying the request would hold all writes up for too long. Nothing was applied.</summary>
-    TooMuchWork = 1027,
+    RequestTooExpensive = 1027,
 
     /// <summary>A response takes more memory than its caller allows.</summary>
     ResponseTooLarge = 1028,
@@ -117,7 +117,7 @@ public enum LoomErrorCode
     /// <summary>
     /// The feature level of the cluster is too low for this write, or the server is too old. Nothing was applied.
     /// </summary>
-    OlderMember = 1033,
+    FeatureNotSupported = 1033,
 
     /// <summary>Authentication is enabled, and the call came without a token. Nothing was applied.</summary>
     AuthenticationRequired = 1050,
@@ -177,7 +177,7 @@ public enum LoomErrorCode
     NoPasswordUser = 1068,
 
     /// <summary>There are as many users, roles or permissions as there may be. Nothing was applied.</summary>
-    TooMuchAuth = 1069,
+    AuthLimitExceeded = 1069,
 
     /// <summary>
     /// The cluster was restored or recovered, or its disks went back. Revisions from before are not of this history.
@@ -191,7 +191,7 @@ public enum LoomErrorCode
     WatchLost = 1041,
 
     /// <summary>The client's servers are in a cluster that does not continue the client's. Nothing was sent to it.</summary>
-    OtherCluster = 1042,
+    ClusterMismatch = 1042,
 
     /// <summary>
     /// A write under a fence was refused: the claim of its holder does not stand any more. Nothing was applied.
@@ -201,7 +201,7 @@ public enum LoomErrorCode
     /// <summary>
     /// A claim has gone before its turn came: its lease ended, or its key was deleted. Nothing is held.
     /// </summary>
-    ClaimLost = 1071,
+    LockWaitAborted = 1071,
 
     /// <summary>A key or value under the prefix of a configuration is no text.</summary>
     InvalidConfiguration = 1072,

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A call of the store failed. The message says: code, cause, outcome, fix, in that order.</summary>
 public class LoomException : Exception
@@ -33,13 +33,13 @@ public class LoomException : Exception
     internal bool MayRetryIfIdempotent =>
         Code switch
         {
-            LoomErrorCode.Stopped or LoomErrorCode.Failed => false,
+            LoomErrorCode.Stopped or LoomErrorCode.MemberFailed => false,
             LoomErrorCode.LeaderChanged
             or LoomErrorCode.Overloaded
             or LoomErrorCode.NoQuorum
             or LoomErrorCode.DeadlineExceeded
-            or LoomErrorCode.StateAwaited
-            or LoomErrorCode.OtherCluster => true,
+            or LoomErrorCode.NotInitialized
+            or LoomErrorCode.ClusterMismatch => true,
 
             // A watch that begins again at the same revision would skip events.
             LoomErrorCode.NewEpoch => this is not WatchCompactedException,

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// On whose behalf a call is made (<see cref="ILoomStore.As"/>). The process that embeds a store is trusted: what it
@@ -55,7 +55,7 @@ public sealed class LoomIdentity
     /// The user who was given this token. One that has ended, or never was, has no rights. See
     /// <see cref="ILoomStore.As"/> for how long a view has them.
     /// </summary>
-    public static LoomIdentity OfToken(string token)
+    public static LoomIdentity FromToken(string token)
     {
         ArgumentNullException.ThrowIfNull(token);
         return new(null, token);
@@ -64,7 +64,7 @@ public sealed class LoomIdentity
     /// <summary>
     /// A user, by name, without a password: for a process that has made sure by its own means who calls.
     /// </summary>
-    public static LoomIdentity OfUser(string name)
+    public static LoomIdentity FromUser(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         return new(name, null);
@@ -74,7 +74,7 @@ public sealed class LoomIdentity
     /// A user whose password was right at an auth revision, as a signed token says that your process has checked. It
     /// stands until the user is deleted or has another password, or authentication is disabled.
     /// </summary>
-    public static LoomIdentity OfUser(string name, long authRevision)
+    public static LoomIdentity FromUser(string name, long authRevision)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         return new(null, null) { Statement = new KnownToken(name, authRevision, 0) };

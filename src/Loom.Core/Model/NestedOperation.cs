@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>A nested transaction.</summary>
 /// <param name="Transaction">It.</param>

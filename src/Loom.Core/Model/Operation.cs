@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>One operation of a transaction.</summary>
 [JsonDerivedType(typeof(PutOperation), "put")]

@@ -24,10 +24,9 @@ internal static class OperationChecks
         RequestError? key = CheckKey(put.Key);
         return key
             ?? (
-                put.IgnoreValue && !put.Value.IsEmpty ? ValueProvided
-                : put.IgnoreLease && put.Lease != 0 ? LeaseProvided
-                : put.Adds && (put.IgnoreValue || put.Lease != 0 || StoredNumber.Read(put.Value.Span) is null)
-                    ? NoAmount
+                put.KeepValue && !put.Value.IsEmpty ? ValueProvided
+                : put.KeepLease && put.Lease != 0 ? LeaseProvided
+                : put.Adds && (put.KeepValue || put.Lease != 0 || StoredNumber.Read(put.Value.Span) is null) ? NoAmount
                 : null
             );
     }

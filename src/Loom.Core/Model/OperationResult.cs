@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>Result of one operation.</summary>
 [JsonDerivedType(typeof(PutResult), "put")]

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>The outcome of a write is not known: it may have been applied, or may still be.</summary>
 public sealed class OutcomeUnknownException : LoomException

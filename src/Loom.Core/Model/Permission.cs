@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What a role permits on a range of keys.</summary>
 /// <param name="Kind">Reading, writing or both.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What a permission permits. Values are etcd's, and are stored: never renumber.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PermissionKind>))]

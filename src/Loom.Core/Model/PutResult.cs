@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>Result of a put.</summary>
 public sealed record PutResult : OperationResult

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>Reads a range, seeing the writes of earlier operations of the same transaction.</summary>
 /// <param name="Query">The query.</param>

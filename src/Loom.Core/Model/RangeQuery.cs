@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A range query with every option of etcd's Range; semantics as in late etcd 3.5.</summary>
 /// <param name="Range">The keys.</param>

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Result of a range query, at one consistent revision.</summary>
 public sealed record RangeResult : OperationResult
@@ -7,11 +7,11 @@ public sealed record RangeResult : OperationResult
     public required Revision Revision { get; init; }
 
     /// <summary>The pairs.</summary>
-    public IReadOnlyList<KeyValue> Pairs { get; init; } = [];
+    public IReadOnlyList<KeyValue> KeyValues { get; init; } = [];
 
     /// <summary>More than Limit matched.</summary>
-    public bool More { get; init; }
+    public bool HasMore { get; init; }
 
     /// <summary>Keys in the range, ignoring limit and filters.</summary>
-    public required long Count { get; init; }
+    public required long TotalCount { get; init; }
 }

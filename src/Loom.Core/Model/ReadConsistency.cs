@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>How fresh a read must be. The default value is <see cref="Linearizable"/>.</summary>
 public readonly record struct ReadConsistency

@@ -29,7 +29,7 @@ internal static class Refusals
         code
             is LoomErrorCode.Compacted
                 or LoomErrorCode.FutureRevision
-                or LoomErrorCode.StateAwaited
+                or LoomErrorCode.NotInitialized
                 or LoomErrorCode.AuthenticationFailed
                 or LoomErrorCode.AuthNotEnabled
                 or LoomErrorCode.NoPasswordUser;

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A response takes more memory than the query allows (<see cref="RangeQuery.MaxBytes"/>). Page with a limit, or

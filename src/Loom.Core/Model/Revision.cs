@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Number of a committed write transaction, etcd's main revision: an empty store is at 1, each transaction that changes

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>Order of a range's response.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<SortOrder>))]

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>What a range is sorted by.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<SortTarget>))]

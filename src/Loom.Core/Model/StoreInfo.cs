@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>What every kind of store knows of itself. A client has the numbers from its server.</summary>
 public sealed record StoreInfo

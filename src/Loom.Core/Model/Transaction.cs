@@ -1,4 +1,6 @@
-namespace Loom.Store;
+using Loom.Store.Model;
+
+namespace Loom.LowLevel;
 
 /// <summary>
 /// If all compares hold, the success operations, else the failure operations; atomically, at one revision.
@@ -19,7 +21,7 @@ public sealed record Transaction(
     public long MaxBytes { get; init; }
 
     /// <summary>The history that the revisions in its conditions are of. Any other refuses it with NewEpoch (H3).</summary>
-    internal Model.StoreHistory? History { get; init; }
+    internal StoreHistory? History { get; init; }
 
     /// <summary>
     /// How often its caller has lost against other writers. 0 while that is rare. No outcome depends on it, but the members

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>Result of a transaction.</summary>
 public sealed record TransactionResult : OperationResult

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Events in the order of their revisions, those of a revision together and in the order of its transaction: a revision
@@ -12,7 +12,7 @@ public sealed record WatchBatch(Revision Revision, IReadOnlyList<WatchEvent> Eve
     /// The newest revision of this replica when the batch was made; far from <see cref="Revision"/> while the watch is
     /// reading history.
     /// </summary>
-    public Revision Current { get; init; }
+    public Revision StoreRevision { get; init; }
 
     /// <summary>
     /// The watch was behind when it got this: it began in the past, or its reader was slow. etcd's API sends such

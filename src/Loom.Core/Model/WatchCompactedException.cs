@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A watch cannot go on, or not begin, because the history that it needs is gone

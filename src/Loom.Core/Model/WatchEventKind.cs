@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>What happened to a key.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<WatchEventKind>))]

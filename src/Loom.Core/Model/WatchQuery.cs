@@ -1,4 +1,6 @@
-namespace Loom.Store;
+using Loom.Store.Model;
+
+namespace Loom;
 
 /// <summary>What a watch is for.</summary>
 /// <param name="Range">The key or the keys.</param>
@@ -12,25 +14,25 @@ public sealed record WatchQuery(KeyRange Range)
     public Revision From { get; init; }
 
     /// <summary>The history that <see cref="From"/> is of. Null: that of the store at the call.</summary>
-    internal Model.StoreHistory? History { get; init; }
+    internal StoreHistory? History { get; init; }
 
     /// <summary>Deliver puts. Default true.</summary>
-    public bool Puts { get; init; } = true;
+    public bool IncludePuts { get; init; } = true;
 
     /// <summary>Deliver deletes. Default true.</summary>
-    public bool Deletes { get; init; } = true;
+    public bool IncludeDeletes { get; init; } = true;
 
     /// <summary>
     /// Each event holds the pair that was there before, unless there was none or compaction took it. Costs a read for
     /// each event.
     /// </summary>
-    public bool PreviousValues { get; init; }
+    public bool IncludePrevious { get; init; }
 
     /// <summary>
     /// Where nothing happens for <c>LoomOptions.WatchProgressInterval</c>, deliver an empty batch that says up
     /// to where that is known.
     /// </summary>
-    public bool Progress { get; init; }
+    public bool IncludeProgress { get; init; }
 
     /// <summary>A range is a query without options.</summary>
     public static implicit operator WatchQuery(KeyRange range) => new(range);

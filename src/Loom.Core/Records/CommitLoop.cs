@@ -115,7 +115,7 @@ internal readonly record struct CommitLoop(
     )
     {
         ct.ThrowIfCancellationRequested();
-        TransactionBuilder builder = new(reads);
+        LoomTransaction builder = new(reads);
         try
         {
             await CallAsync(function, builder).ConfigureAwait(false);
@@ -160,21 +160,21 @@ internal readonly record struct CommitLoop(
     }
 
     /// <summary>A method of its own: the run stays current for the function's awaits, and ends for the caller here.</summary>
-    private static async ValueTask CallAsync(Delegate function, TransactionBuilder builder)
+    private static async ValueTask CallAsync(Delegate function, LoomTransaction builder)
     {
         TransactionReads.Enter(builder.Reads);
         try
         {
             switch (function)
             {
-                case Action<TransactionBuilder> action:
+                case Action<LoomTransaction> action:
                     action(builder);
                     break;
-                case Func<TransactionBuilder, Task> asTask:
+                case Func<LoomTransaction, Task> asTask:
                     await asTask(builder).ConfigureAwait(false);
                     break;
                 default:
-                    await ((Func<TransactionBuilder, ValueTask>)function)(builder).ConfigureAwait(false);
+                    await ((Func<LoomTransaction, ValueTask>)function)(builder).ConfigureAwait(false);
                     break;
             }
 

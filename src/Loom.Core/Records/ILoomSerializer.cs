@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Turns values into bytes and back. <see cref="LoomSerializer"/> has those for JSON and MessagePack. An

@@ -34,7 +34,7 @@ internal static class IndexCheck
         RangeResult[] found = await reader
             .RangesAsync([records, records with { Range = KeyText.Prefix(index.Prefix) }], ReadConsistency.Local, ct)
             .ConfigureAwait(false);
-        if (found.Any(some => some.Pairs.Count > 0))
+        if (found.Any(some => some.KeyValues.Count > 0))
         {
             throw TypedErrors.NotBuilt(map.Name, index.Name);
         }

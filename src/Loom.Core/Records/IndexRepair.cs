@@ -65,7 +65,7 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
             .ConfigureAwait(false);
         Interlocked.Add(ref mended, writes.Count);
 
-        async ValueTask MendInAsync(TransactionBuilder t)
+        async ValueTask MendInAsync(LoomTransaction t)
         {
             writes = await plan(t.Reader).ConfigureAwait(false);
             if (writes.Count > 0)

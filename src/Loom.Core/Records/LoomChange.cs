@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>One change of one typed record, as a watch delivers it.</summary>
 /// <param name="Kind">Put or delete. A record whose time to live has passed is deleted.</param>

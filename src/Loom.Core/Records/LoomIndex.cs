@@ -1,6 +1,6 @@
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// The records of a map in the order of something in their values. Records with the same indexed value are in the order
@@ -9,7 +9,7 @@ namespace Loom.Store;
 /// <typeparam name="TBy">The indexed value: any type that can be a key, DateTime or decimal. Parts of a tuple may be null.</typeparam>
 /// <typeparam name="TKey">The key of the map.</typeparam>
 /// <typeparam name="TValue">The value of the map.</typeparam>
-public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrder<TBy, TKey, TValue>
+public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TValue>
 {
     private readonly Writer writer;
 

@@ -1,6 +1,6 @@
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 // The indexes and the version of a map.
 public sealed partial class LoomMap<TKey, TValue>
@@ -73,7 +73,7 @@ public sealed partial class LoomMap<TKey, TValue>
     /// <summary>
     /// Sets the version of the records that this object writes. Without this call it is 1. Call it before the first
     /// read or write. A map cannot read, replace or delete a record of a higher version (OutdatedMap). So
-    /// while servers of the old version run, call <see cref="KeepWriting"/> too.
+    /// while servers of the old version run, call <see cref="KeepWritingVersion"/> too.
     /// </summary>
     /// <param name="version">2 or more.</param>
     /// <param name="upgrade">
@@ -102,11 +102,11 @@ public sealed partial class LoomMap<TKey, TValue>
     /// <exception cref="InvalidOperationException">
     /// This object has no higher version, has written already, or has had this call.
     /// </exception>
-    public void KeepWriting<TOld>(int version, ILoomSerializer<TOld> serializer, Func<TValue, TOld> downgrade)
+    public void KeepWritingVersion<TOld>(int version, ILoomSerializer<TOld> serializer, Func<TValue, TOld> downgrade)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(version, 1);
         ArgumentNullException.ThrowIfNull(serializer);
         ArgumentNullException.ThrowIfNull(downgrade);
-        Layout.KeepWriting(version, serializer, downgrade);
+        Layout.KeepWritingVersion(version, serializer, downgrade);
     }
 }

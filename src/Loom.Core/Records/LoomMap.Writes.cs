@@ -1,6 +1,6 @@
-namespace Loom.Store;
+namespace Loom;
 
-// Writes of one record. Those inside a larger transaction are in TransactionBuilder.
+// Writes of one record. Those inside a larger transaction are in LoomTransaction.
 public sealed partial class LoomMap<TKey, TValue>
 {
     /// <summary>Puts a record that stays until it is deleted; returns its revision.</summary>

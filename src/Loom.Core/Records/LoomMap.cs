@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Typed records in the order of their keys, with indexes. All that a map stores lies under its name and a slash. Making
@@ -21,7 +21,7 @@ namespace Loom.Store;
 public sealed partial class LoomMap<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey,
     TValue
-> : LoomOrder<TKey, TKey, TValue>
+> : LoomOrderedSet<TKey, TKey, TValue>
     where TKey : notnull
 {
     private readonly Writer writer;
@@ -56,8 +56,8 @@ public sealed partial class LoomMap<
     /// The same map with the same indexes, whose writes stand under a fence. They throw
     /// <see cref="FenceLostException"/> and change nothing once the lock is lost.
     /// </summary>
-    /// <param name="fence">For example <see cref="LockHandle.Store"/>.</param>
-    public LoomMap<TKey, TValue> Under(FencedStore fence) => new(Writer.Of(fence), Layout);
+    /// <param name="fence">For example <see cref="LockHandle.Fenced"/>.</param>
+    public LoomMap<TKey, TValue> WithFence(FencedStore fence) => new(Writer.Of(fence), Layout);
 
     /// <summary>Reads this replica, now. Returns the default of the type if the key is missing.</summary>
     /// <remarks>A client has no replica, so there it throws <see cref="InvalidOperationException"/>. Use <c>GetAsync</c>.</remarks>

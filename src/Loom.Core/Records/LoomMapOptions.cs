@@ -1,6 +1,6 @@
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>Settings of a <see cref="LoomMap{TKey, TValue}"/>. The map copies them. Processes may differ in them.</summary>
 public sealed class LoomMapOptions

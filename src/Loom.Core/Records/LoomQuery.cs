@@ -2,11 +2,11 @@ using System.Numerics;
 using System.Runtime.CompilerServices;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// A range of the records of a map, in the order of its keys or of an index. A query never changes, and is safe from
-/// any thread. Each call reads one revision of this replica, and is linearizable unless <see cref="With"/> says less.
+/// any thread. Each call reads one revision of this replica, and is linearizable unless <see cref="WithConsistency"/> says less.
 /// </summary>
 /// <remarks>
 /// Errors: <see cref="LoomErrorCode.Compacted"/> if the revision is compacted before the call or the last page ends:
@@ -28,14 +28,14 @@ public sealed class LoomQuery<TKey, TValue>
     public LoomQuery<TKey, TValue> Descending() => new(selection with { IsDescending = true });
 
     /// <summary>The same query with another freshness.</summary>
-    public LoomQuery<TKey, TValue> With(ReadConsistency consistency) =>
+    public LoomQuery<TKey, TValue> WithConsistency(ReadConsistency consistency) =>
         new(selection with { Consistency = consistency });
 
     /// <summary>
     /// The same query at a revision, so that several calls see the same state. A call waits until this replica has the
     /// revision. <see cref="ILoomStore.ReadBarrierAsync"/> gives the newest one.
     /// </summary>
-    public LoomQuery<TKey, TValue> At(Revision revision)
+    public LoomQuery<TKey, TValue> AtRevision(Revision revision)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(revision.Number, 1, nameof(revision));
         return new(selection with { At = revision });
@@ -46,7 +46,7 @@ public sealed class LoomQuery<TKey, TValue>
         ReadAsync(FirstStep, cancellationToken);
 
     /// <summary>The first record, or null if there is none.</summary>
-    public async ValueTask<LoomRecord<TKey, TValue>?> FirstAsync(CancellationToken cancellationToken = default)
+    public async ValueTask<LoomRecord<TKey, TValue>?> FirstOrDefaultAsync(CancellationToken cancellationToken = default)
     {
         await foreach (LoomRecord<TKey, TValue> record in ReadAsync(1, cancellationToken).ConfigureAwait(false))
         {
@@ -58,10 +58,10 @@ public sealed class LoomQuery<TKey, TValue>
 
     /// <summary>One page. All pages that follow from its cursor show the same revision.</summary>
     /// <param name="limit">Most records, from 1 to 10,000. A page also ends when its values have reached 32 MiB.</param>
-    /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.Next"/> of the page before; null: the first page.</param>
+    /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.NextCursor"/> of the page before; null: the first page.</param>
     /// <param name="cancellationToken">Stops the call.</param>
     /// <exception cref="ArgumentException">The cursor is damaged, or lies outside this query.</exception>
-    public async ValueTask<LoomPage<TKey, TValue>> PageAsync(
+    public async ValueTask<LoomPage<TKey, TValue>> ToPageAsync(
         int limit,
         string? cursor = null,
         CancellationToken cancellationToken = default
@@ -112,7 +112,7 @@ public sealed class LoomQuery<TKey, TValue>
             await selection
                 .BeginAsync(selection.Query(0) with { CountOnly = true }, cancellationToken)
                 .ConfigureAwait(false)
-        ).Count;
+        ).TotalCount;
 
     /// <summary>The sum over all records; zero if there are none. It reads every value.</summary>
     /// <exception cref="OverflowException">The sum does not fit into <typeparamref name="TNumber"/>.</exception>

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>A typed value with its key.</summary>
 /// <param name="Key">The key.</param>

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>The serializers that come with Loom. A <see cref="LoomMap{TKey, TValue}"/> takes one of them.</summary>
 /// <remarks>

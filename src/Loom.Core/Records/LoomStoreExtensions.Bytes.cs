@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 // The short calls whose values stay bytes.
 public static partial class LoomStoreExtensions

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 // Reads and watches.
 public static partial class LoomStoreExtensions

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// The short calls of a store and of a <see cref="FencedStore"/>: string keys, text, bytes and typed values.
@@ -102,7 +102,7 @@ public static partial class LoomStoreExtensions
     /// <exception cref="OutcomeUnknownException">The amount is added once or not at all.</exception>
     /// <exception cref="LoomException">UnreadableRecord: the value is no number. Nothing was applied.</exception>
     /// <exception cref="OverflowException">The sum is no long. Nothing was applied.</exception>
-    public static ValueTask<long> AddAsync(
+    public static ValueTask<long> IncrementAsync(
         this ILoomKeys store,
         string key,
         long amount,
@@ -130,22 +130,22 @@ public static partial class LoomStoreExtensions
     /// <exception cref="LoomException">TooManyOperations: the function has read more than 10,000 keys and ranges.</exception>
     public static ValueTask<TransactionResult> CommitAsync(
         this ILoomKeys store,
-        Action<TransactionBuilder> build,
+        Action<LoomTransaction> build,
         CancellationToken cancellationToken = default
     ) => Writer.Of(store).Loop.RunAsync(build, cancellationToken);
 
-    /// <inheritdoc cref="CommitAsync(ILoomKeys, Action{TransactionBuilder}, CancellationToken)"/>
+    /// <inheritdoc cref="CommitAsync(ILoomKeys, Action{LoomTransaction}, CancellationToken)"/>
     [OverloadResolutionPriority(1)]
     public static ValueTask<TransactionResult> CommitAsync(
         this ILoomKeys store,
-        Func<TransactionBuilder, Task> build,
+        Func<LoomTransaction, Task> build,
         CancellationToken cancellationToken = default
     ) => Writer.Of(store).Loop.RunAsync(build, cancellationToken);
 
-    /// <inheritdoc cref="CommitAsync(ILoomKeys, Action{TransactionBuilder}, CancellationToken)"/>
+    /// <inheritdoc cref="CommitAsync(ILoomKeys, Action{LoomTransaction}, CancellationToken)"/>
     public static ValueTask<TransactionResult> CommitAsync(
         this ILoomKeys store,
-        Func<TransactionBuilder, ValueTask> build,
+        Func<LoomTransaction, ValueTask> build,
         CancellationToken cancellationToken = default
     ) => Writer.Of(store).Loop.RunAsync(build, cancellationToken);
 

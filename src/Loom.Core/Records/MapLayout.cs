@@ -120,14 +120,14 @@ internal sealed class MapLayout<TKey, TValue>
         }
     }
 
-    public void KeepWriting<TOld>(int version, ILoomSerializer<TOld> serializer, Func<TValue, TOld> downgrade)
+    public void KeepWritingVersion<TOld>(int version, ILoomSerializer<TOld> serializer, Func<TValue, TOld> downgrade)
     {
         lock (gate)
         {
             if (isWritten || version >= Version || format.Older is not null)
             {
                 throw new InvalidOperationException(
-                    $"The map '{Name}' cannot keep writing version {version}. Call SetVersion with a higher version first. Then call KeepWriting once, before the first write."
+                    $"The map '{Name}' cannot keep writing version {version}. Call SetVersion with a higher version first. Then call KeepWritingVersion once, before the first write."
                 );
             }
 

@@ -1,5 +1,5 @@
 using Loom.Store.Model;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Records;
 
@@ -72,7 +72,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         await writer.Store.ReadBarrierAsync(ct).ConfigureAwait(false);
         await (writer.Loop with { IsFresh = true }).RunAsync(DefineInAsync, ct).ConfigureAwait(false);
 
-        async ValueTask DefineInAsync(TransactionBuilder t)
+        async ValueTask DefineInAsync(LoomTransaction t)
         {
             KeyValue? stored = await t.GetAsync(map.DefinitionKey).ConfigureAwait(false);
             SeenDefinition<TKey, TValue> seen = await SeenDefinition
@@ -134,7 +134,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             .ConfigureAwait(false);
         return (old, result.Revision);
 
-        async ValueTask ReplaceInAsync(TransactionBuilder t)
+        async ValueTask ReplaceInAsync(LoomTransaction t)
         {
             SeenRecord<TKey, TValue> seen = await SeenRecord.ReadAsync(map, t.Reader, id).ConfigureAwait(false);
             old = seen.Revision;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using Loom.Store.Model;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Records;
 

@@ -65,5 +65,5 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
         : Store is IStoreView ? consistency with { Scope = scope }
         : ReadConsistency.WholeStore;
 
-    private static KeyValue? FirstOf(RangeResult read) => read.Pairs is [{ } pair, ..] ? pair : null;
+    private static KeyValue? FirstOf(RangeResult read) => read.KeyValues is [{ } pair, ..] ? pair : null;
 }

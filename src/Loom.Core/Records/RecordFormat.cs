@@ -48,7 +48,7 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
             ? bytes
             : throw LostMembers.Refuse(
                 $"The record {KeyText.Show(key)} would be written as version {older.Version}, and read back as another value",
-                $"Store such values only after you have removed KeepWriting. If version {older.Version} can hold this value, correct the functions that convert it."
+                $"Store such values only after you have removed KeepWritingVersion. If version {older.Version} can hold this value, correct the functions that convert it."
             );
     }
 

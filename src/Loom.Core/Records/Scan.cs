@@ -24,7 +24,7 @@ internal static class Scan
         {
             RangeResult step = (await StepAsync(reader, next, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0];
             history.ThrowIfEnded();
-            foreach (KeyValue pair in step.Pairs)
+            foreach (KeyValue pair in step.KeyValues)
             {
                 yield return pair;
             }
@@ -37,12 +37,12 @@ internal static class Scan
 
     /// <summary>The query of the next step. Null: this was the last one.</summary>
     public static RangeQuery? After(RangeQuery query, RangeResult step) =>
-        !step.More
+        !step.HasMore
             ? null
             : query with
             {
-                Range = Behind(query.Range, step.Pairs[^1].Key, query.SortOrder == SortOrder.Descend),
-                Limit = Math.Min(2 * step.Pairs.Count, MaxStepKeys),
+                Range = Behind(query.Range, step.KeyValues[^1].Key, query.SortOrder == SortOrder.Descend),
+                Limit = Math.Min(2 * step.KeyValues.Count, MaxStepKeys),
             };
 
     /// <summary>What is left of a range after one of its keys.</summary>

@@ -228,7 +228,7 @@ internal static class SeenRecord
             RangeResult[] read = await reader
                 .RangesAsync(queries, ReadConsistency.Local, default)
                 .ConfigureAwait(false);
-            return new(map, reader, id, read[0].Pairs.SingleOrDefault(), read[1].Pairs.SingleOrDefault(), loss);
+            return new(map, reader, id, read[0].KeyValues.SingleOrDefault(), read[1].KeyValues.SingleOrDefault(), loss);
         }
     }
 }

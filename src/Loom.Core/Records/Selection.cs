@@ -42,7 +42,7 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
         if (Index is not null)
         {
             await IndexCheck
-                .RequireAsync(Map, Index, Reader, read[1].Pairs is [{ } stored] ? stored : null, at, ct)
+                .RequireAsync(Map, Index, Reader, read[1].KeyValues is [{ } stored] ? stored : null, at, ct)
                 .ConfigureAwait(false);
         }
 
@@ -68,7 +68,7 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
             step = (await Scan.StepAsync(Reader, query, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0]
         )
         {
-            foreach (KeyValue[] group in step.Pairs.Chunk(size))
+            foreach (KeyValue[] group in step.KeyValues.Chunk(size))
             {
                 ct.ThrowIfCancellationRequested();
                 yield return group;

@@ -13,7 +13,7 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
         KeyRange range,
         Revision from,
         CancellationToken ct
-    ) => ReadAsync(store.WatchAsync(new WatchQuery(range) { From = from, PreviousValues = true }, ct), ct);
+    ) => ReadAsync(store.WatchAsync(new WatchQuery(range) { From = from, IncludePrevious = true }, ct), ct);
 
     private async IAsyncEnumerable<LoomChange<TKey, TValue>> ReadAsync(
         IAsyncEnumerable<WatchBatch> batches,
@@ -25,10 +25,10 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
             for (int i = 0; i < batch.Events.Count; i++)
             {
                 WatchEvent change = batch.Events[i];
-                Revision at = change.Pair.ModRevision;
-                bool isLast = i + 1 == batch.Events.Count || batch.Events[i + 1].Pair.ModRevision != at;
-                TKey key = readKey(change.Pair);
-                TValue? value = change.Kind == WatchEventKind.Put ? readValue(change.Pair) : default;
+                Revision at = change.KeyValue.ModRevision;
+                bool isLast = i + 1 == batch.Events.Count || batch.Events[i + 1].KeyValue.ModRevision != at;
+                TKey key = readKey(change.KeyValue);
+                TValue? value = change.Kind == WatchEventKind.Put ? readValue(change.KeyValue) : default;
                 yield return new(change.Kind, key, value, Previous(key, change), at, isLast ? at.Next : at);
             }
         }

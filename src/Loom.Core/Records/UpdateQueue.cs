@@ -149,7 +149,7 @@ internal sealed class UpdateQueue
         try
         {
             await (first.Loop with { Turn = turn, Timeout = first.Left })
-                .RunAsync((TransactionBuilder t) => BuildAsync(t, run), stopped)
+                .RunAsync((LoomTransaction t) => BuildAsync(t, run), stopped)
                 .ConfigureAwait(false);
 
             // The conditions have held. So each error rests on a value that the key really had.
@@ -174,7 +174,7 @@ internal sealed class UpdateQueue
     }
 
     /// <summary>One run. It also takes the updates that have come since the run before.</summary>
-    private async ValueTask BuildAsync(TransactionBuilder t, List<WaitingUpdate> run)
+    private async ValueTask BuildAsync(LoomTransaction t, List<WaitingUpdate> run)
     {
         run.Clear();
         WaitingUpdate[] some = Take();

@@ -37,7 +37,7 @@ internal static class Updates
                 old is null ? serializer.Write(value) : serializer.Keep(name, old.Value, serializer.Write(value))
             )
             {
-                IgnoreLease = old is { Lease: not 0 },
+                KeepLease = old is { Lease: not 0 },
             };
         return (write, value);
     }

@@ -44,7 +44,7 @@ internal sealed class WaitingUpdate(CommitLoop loop, Func<Reader, ValueTask<Oper
     }
 
     /// <summary>Runs its function on the value that the transaction has so far. An error is this caller's alone.</summary>
-    public async ValueTask AddToAsync(TransactionBuilder t)
+    public async ValueTask AddToAsync(LoomTransaction t)
     {
         TransactionReads.Enter(t.Reads);
         (Operation? write, Error) = (null, null);

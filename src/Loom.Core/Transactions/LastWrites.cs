@@ -43,7 +43,10 @@ internal static class LastWrites
     }
 
     private static bool Reads(Operation operation) =>
-        operation is RangeOperation or PutOperation { PreviousValue: true } or DeleteOperation { PreviousValues: true };
+        operation
+            is RangeOperation
+                or PutOperation { IncludePrevious: true }
+                or DeleteOperation { IncludePrevious: true };
 
     private static (Operation Earlier, Operation Later) Resolve(Operation earlier, Operation later) =>
         (earlier, later) switch
@@ -53,17 +56,17 @@ internal static class LastWrites
                 Merge(old, put)
             ),
             (PutOperation old, DeleteOperation delete) when delete.Range.Contains(old.Key.Span) => (Nothing, later),
-            (_, PutOperation { IgnoreValue: false, IgnoreLease: false } put) => (Spare(earlier, put.Key), later),
+            (_, PutOperation { KeepValue: false, KeepLease: false } put) => (Spare(earlier, put.Key), later),
             _ => (earlier, later),
         };
 
     private static PutOperation Merge(PutOperation old, PutOperation put) =>
         put with
         {
-            Value = put.IgnoreValue ? old.Value : put.Value,
-            IgnoreValue = put.IgnoreValue && old.IgnoreValue,
-            Lease = put.IgnoreLease ? old.Lease : put.Lease,
-            IgnoreLease = put.IgnoreLease && old.IgnoreLease,
+            Value = put.KeepValue ? old.Value : put.Value,
+            KeepValue = put.KeepValue && old.KeepValue,
+            Lease = put.KeepLease ? old.Lease : put.Lease,
+            KeepLease = put.KeepLease && old.KeepLease,
         };
 
     /// <summary>Takes a key out of a delete, or out of the pieces that are left of one.</summary>

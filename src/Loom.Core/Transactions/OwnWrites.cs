@@ -49,11 +49,11 @@ internal static class OwnWrites
     private static KeyValue After(PutOperation put, KeyValue? old) =>
         new(
             put.Key,
-            put.IgnoreValue ? old?.Value ?? default : put.Value,
+            put.KeepValue ? old?.Value ?? default : put.Value,
             old?.CreateRevision ?? new Revision(Uncommitted),
             new Revision(Uncommitted),
             (old?.Version ?? 0) + 1,
-            put.IgnoreLease ? old?.Lease ?? 0 : put.Lease
+            put.KeepLease ? old?.Lease ?? 0 : put.Lease
         );
 
     private static IEnumerable<Operation> Find(KeyRange range, IEnumerable<Operation> branch, bool isConditional)

@@ -24,18 +24,18 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
 
     /// <summary>The part of the range that a read with a limit has seen.</summary>
     public KeyRange Seen(RangeResult stored) =>
-        !stored.More ? query.Range
-        : query.SortOrder == SortOrder.Descend ? query.Range with { Start = stored.Pairs[^1].Key }
-        : query.Range with { End = (byte[])[.. stored.Pairs[^1].Key.Span, 0] };
+        !stored.HasMore ? query.Range
+        : query.SortOrder == SortOrder.Descend ? query.Range with { Start = stored.KeyValues[^1].Key }
+        : query.Range with { End = (byte[])[.. stored.KeyValues[^1].Key.Span, 0] };
 
     public RangeResult ResultOf(RangeResult stored, long revision)
     {
         if (writes.Length == 0)
         {
-            return Shape(query, stored.Pairs, revision);
+            return Shape(query, stored.KeyValues, revision);
         }
 
-        List<KeyValue> pairs = OwnWrites.Apply(writes, Seen(stored), stored.Pairs);
+        List<KeyValue> pairs = OwnWrites.Apply(writes, Seen(stored), stored.KeyValues);
         if (query.SortOrder == SortOrder.Descend)
         {
             pairs.Reverse();
@@ -55,9 +55,9 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
         return new RangeResult
         {
             Revision = new Revision(revision),
-            Pairs = query.KeysOnly ? [.. pairs.Select(pair => pair with { Value = default })] : pairs,
-            More = more,
-            Count = count,
+            KeyValues = query.KeysOnly ? [.. pairs.Select(pair => pair with { Value = default })] : pairs,
+            HasMore = more,
+            TotalCount = count,
         };
     }
 }

@@ -32,7 +32,7 @@ internal sealed class ReadSet
 
     /// <summary>The key had this mod revision; 0: it was absent.</summary>
     public void AddKey(ReadOnlyMemory<byte> key, long modRevision) =>
-        Add(KeyRange.Single(key.ToArray()), CompareResult.Equal, modRevision);
+        Add(KeyRange.Single(key.ToArray()), CompareOperator.Equal, modRevision);
 
     /// <summary>The mod revision with which the run has read this one key. 0: it was absent. -1: it was not read.</summary>
     public long RevisionOf(KeyRange key) =>
@@ -64,7 +64,7 @@ internal sealed class ReadSet
         }
         else if (!range.IsEmpty())
         {
-            Add(new KeyRange(range.Start.ToArray(), range.End.ToArray()), CompareResult.Less, revision + 1);
+            Add(new KeyRange(range.Start.ToArray(), range.End.ToArray()), CompareOperator.Less, revision + 1);
             foreach (KeyValue pair in pairs)
             {
                 AddKey(pair.Key, pair.ModRevision.Number);
@@ -86,7 +86,7 @@ internal sealed class ReadSet
 
     private static NestedOperation RefuseUnless(Compare[] some) => new(new(some, [], [new ConflictOperation()]));
 
-    private void Add(KeyRange range, CompareResult result, long revision)
+    private void Add(KeyRange range, CompareOperator result, long revision)
     {
         if (
             conditions.Count == 0

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Loom.Store;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -61,7 +60,7 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
                 await FollowAsync(stopped).ConfigureAwait(false);
                 return;
             }
-            catch (LoomException exception) when (exception.Code == LoomErrorCode.StateAwaited)
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.NotInitialized)
             {
                 // A new member serves no reads either, and the store logs what it waits for.
             }
@@ -138,13 +137,13 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
         long latest = 0;
         foreach (WatchEvent change in batch.Events)
         {
-            CacheEntry? entry = CacheEntry.Decode(change.Pair.Value);
+            CacheEntry? entry = CacheEntry.Decode(change.KeyValue.Value);
             if (entry?.Writer == cache.Writer)
             {
                 continue;
             }
 
-            string key = cache.NameOf(change.Pair.Key);
+            string key = cache.NameOf(change.KeyValue.Key);
             if (!key.StartsWith(LocalRemoval.TagPrefix, StringComparison.Ordinal))
             {
                 keys.Add(key);

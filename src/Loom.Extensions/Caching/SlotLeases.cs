@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 using System.Security.Cryptography;
 using System.Text;
-using Loom.Store;
 
 namespace Loom.Extensions.Caching;
 

@@ -1,9 +1,8 @@
 using System.Buffers;
 using System.Text;
-using Loom.Store;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 #pragma warning disable RS0030 // IDistributedCache has synchronous members, and only those block.
 namespace Loom.Extensions.Caching;

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Xml;
 using System.Xml.Linq;
-using Loom.Store;
 using Microsoft.AspNetCore.DataProtection.Repositories;
 using Microsoft.Extensions.Logging;
 
@@ -101,5 +100,5 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
     }
 
     private IReadOnlyList<KeyValue> Read(RangeQuery query, ReadConsistency consistency) =>
-        store.RangeAsync(query, consistency).AsTask().GetAwaiter().GetResult().Pairs;
+        store.RangeAsync(query, consistency).AsTask().GetAwaiter().GetResult().KeyValues;
 }

@@ -1,8 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Loom.Store;
 using Orleans.Configuration;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Orleans.Membership;
 
@@ -27,7 +26,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
                 await store
                     .RangeAsync(new RangeQuery(keys.All), ReadConsistency.Linearizable, cancellationToken)
                     .ConfigureAwait(false)
-            ).Pairs
+            ).KeyValues
         );
 
     public async Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken = default)
@@ -35,7 +34,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
         TransactionResult read = await store
             .CommitAsync(t => t.Get(keys.Version).Get(keys.Row(key)).Get(keys.Heartbeat(key)), cancellationToken)
             .ConfigureAwait(false);
-        return TableOf([.. read.Results.Cast<RangeResult>().SelectMany(range => range.Pairs)]);
+        return TableOf([.. read.Results.Cast<RangeResult>().SelectMany(range => range.KeyValues)]);
     }
 
     public Task<bool> InsertRowAsync(

@@ -1,5 +1,4 @@
 using System.Text;
-using Loom.Store;
 
 namespace Loom.Orleans.Reminders;
 

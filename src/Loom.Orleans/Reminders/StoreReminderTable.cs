@@ -1,5 +1,4 @@
-using Loom.Store;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Orleans.Reminders;
 
@@ -119,13 +118,13 @@ internal sealed class StoreReminderTable(ILoomStore store, ReminderKeys keys) : 
             RangeResult page = await store
                 .RangeAsync(query, ReadConsistency.AtLeast(revision), cancellationToken)
                 .ConfigureAwait(false);
-            entries.AddRange(page.Pairs.Select(ReminderRow.Decode));
-            if (!page.More)
+            entries.AddRange(page.KeyValues.Select(ReminderRow.Decode));
+            if (!page.HasMore)
             {
                 return;
             }
 
-            byte[] next = [.. page.Pairs[^1].Key.Span, 0];
+            byte[] next = [.. page.KeyValues[^1].Key.Span, 0];
             range = range with { Start = next };
         }
     }

@@ -1,8 +1,7 @@
 using System.Text;
-using Loom.Store;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Orleans.Storage;
 
@@ -100,7 +99,7 @@ internal sealed class StoreGrainStorage(
 
         string stored = result.Results switch
         {
-            [RangeResult { Pairs: [KeyValue pair] }] => KeyText.TagOf(pair.ModRevision.Number),
+            [RangeResult { KeyValues: [KeyValue pair] }] => KeyText.TagOf(pair.ModRevision.Number),
             [] => "unknown",
             _ => "none",
         };

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// TLS of one port: whom it shows itself as, and whom it lets in. The files are PEM; renewed ones are picked up without

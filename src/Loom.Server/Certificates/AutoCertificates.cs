@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Loom.Raft.Platform;
-using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Certificates;

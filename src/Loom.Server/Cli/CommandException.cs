@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.Server.Cli;
 
 /// <summary>A command cannot do its work: exit code, cause, fix.</summary>

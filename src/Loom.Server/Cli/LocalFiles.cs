@@ -1,6 +1,5 @@
 using Loom.S3;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli;
 

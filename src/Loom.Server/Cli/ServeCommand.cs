@@ -2,7 +2,6 @@ using System.Collections;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 using Loom.Server.Hosting;
-using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Cli;

@@ -3,7 +3,6 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Client.Options;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;

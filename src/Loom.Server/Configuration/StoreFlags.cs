@@ -1,5 +1,4 @@
 using Loom.Raft.Options;
-using Loom.Store;
 using Loom.Store.Model;
 
 namespace Loom.Server.Configuration;

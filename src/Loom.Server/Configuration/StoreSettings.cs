@@ -3,7 +3,6 @@ using Loom.AspNetCore.Etcd;
 using Loom.Raft;
 using Loom.Raft.Options;
 using Loom.S3;
-using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;

@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using Loom.Server.Certificates;
-using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;

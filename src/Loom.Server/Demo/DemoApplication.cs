@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.IO.Hashing;
 using System.Text;
-using Loom.Store;
 using Loom.Store.Jobs;
 
 namespace Loom.Server.Demo;
@@ -148,7 +147,7 @@ internal sealed class DemoApplication : IAsyncDisposable
         RangeQuery page = new(KeyRange.Prefix(kind + site)) { Limit = 10, KeysOnly = true };
         RangeResult list = await client.RangeAsync(page, ReadConsistency.Local, token);
         ledger.CountRead();
-        foreach (KeyValue pair in list.Pairs)
+        foreach (KeyValue pair in list.KeyValues)
         {
             await client.GetAsync(pair.Key, ReadConsistency.Local, token);
             ledger.CountRead();

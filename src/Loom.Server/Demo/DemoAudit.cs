@@ -1,6 +1,5 @@
 using System.IO.Hashing;
 using Loom.Client.Protos.Etcd;
-using Loom.Store;
 using Loom.Store.Inspection;
 using static Loom.Client.Protos.Etcd.Maintenance;
 
@@ -131,7 +130,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
         new(new RangeQuery(KeyRange.Single(write.Key)) { Revision = new Revision(write.Revision) });
 
     private static bool IsThere(AcknowledgedWrite write, OperationResult found) =>
-        found is RangeResult { Pairs: [var pair] }
+        found is RangeResult { KeyValues: [var pair] }
         && pair.ModRevision.Number == write.Revision
         && XxHash3.HashToUInt64(pair.Value.Span) == write.ValueHash;
 

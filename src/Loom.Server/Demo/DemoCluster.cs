@@ -4,7 +4,6 @@ using System.Net;
 using System.Net.Sockets;
 using Loom.Client.Protos.Admin;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;

@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.Server.Demo;
 
 /// <summary>What became of the demo's jobs.</summary>
@@ -77,13 +75,13 @@ internal sealed class DemoJobAudit(ILoomStore store)
         {
             RangeQuery read = new(rest) { KeysOnly = true, Limit = PageSize };
             RangeResult page = await store.RangeAsync(read, ReadConsistency.Linearizable, token);
-            versions.AddRange(page.Pairs.Select(pair => pair.Version));
-            if (!page.More)
+            versions.AddRange(page.KeyValues.Select(pair => pair.Version));
+            if (!page.HasMore)
             {
                 return versions;
             }
 
-            rest = rest with { Start = (byte[])[.. page.Pairs[^1].Key.Span, 0] };
+            rest = rest with { Start = (byte[])[.. page.KeyValues[^1].Key.Span, 0] };
         }
     }
 }

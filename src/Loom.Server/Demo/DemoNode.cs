@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using Grpc.Core;
 using Loom.Client.Calls;
-using Loom.Store;
 
 namespace Loom.Server.Demo;
 

@@ -1,6 +1,5 @@
 using Loom.Client.Protos.Etcd;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
-using Loom.Store;
 using Spectre.Console;
 
 namespace Loom.Server.Demo;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Loom.Client.Protos.Admin;
-using Loom.Store;
 
 namespace Loom.Server.Demo;
 

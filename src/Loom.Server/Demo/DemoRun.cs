@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Loom.Store;
 using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;

@@ -1,7 +1,6 @@
 using Loom.Platform.Tls;
 using Loom.Server.Certificates;
 using Loom.Server.Configuration;
-using Loom.Store;
 using Loom.Store.Options;
 using Microsoft.Extensions.Logging.Abstractions;
 

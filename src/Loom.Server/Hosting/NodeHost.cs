@@ -5,7 +5,6 @@ using Loom.Raft;
 using Loom.Raft.Platform;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
-using Loom.Store;
 using Loom.Store.Model;
 using Loom.Store.Options;
 

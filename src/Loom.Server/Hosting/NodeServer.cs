@@ -9,7 +9,6 @@ using Loom.AspNetCore.Hosting;
 using Loom.AspNetCore.Metrics;
 using Loom.Client.Options;
 using Loom.Server.Configuration;
-using Loom.Store;
 using Loom.Store.Options;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;

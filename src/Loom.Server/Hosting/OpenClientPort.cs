@@ -1,7 +1,6 @@
 using System.Net;
 using Loom.Platform.Tls;
 using Loom.Server.Configuration;
-using Loom.Store;
 
 namespace Loom.Server.Hosting;
 

@@ -1,5 +1,4 @@
 using Loom.Server.Configuration;
-using Loom.Store;
 
 namespace Loom.Server.Hosting;
 

@@ -214,7 +214,7 @@ internal sealed class CallerAccess
     {
         if (identity is not null && Replica.Machine.IsAwaited)
         {
-            throw Refusals.ToException(LoomErrorCode.StateAwaited);
+            throw Refusals.ToException(LoomErrorCode.NotInitialized);
         }
     }
 

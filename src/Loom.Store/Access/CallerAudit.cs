@@ -99,7 +99,7 @@ internal static class CallerAudit
         if (access.Replica.Status.Raft.Failure is { } failure)
         {
             throw new LoomException(
-                LoomErrorCode.Failed,
+                LoomErrorCode.MemberFailed,
                 $"This member has failed: {failure.TrimEnd('.')}. Go on from the last cursor on another member."
             );
         }

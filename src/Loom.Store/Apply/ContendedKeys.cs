@@ -74,7 +74,7 @@ internal sealed class ContendedKeys
 
     private Reservation? Find(Transaction transaction, int losses, long now) =>
         transaction
-            .Compares.Where(compare => compare is { Target: CompareTarget.Mod, Result: CompareResult.Equal })
+            .Compares.Where(compare => compare is { Target: CompareTarget.Mod, Operator: CompareOperator.Equal })
             .Select(compare => compare.Range.Start)
             .Concat(transaction.Success.OfType<PutOperation>().Where(put => put.Adds).Select(put => put.Key))
             .Select(keys.GetValueOrDefault)

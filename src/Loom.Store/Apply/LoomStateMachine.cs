@@ -68,7 +68,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         {
             { IsCondemned: true } => throw NodeErrors.Condemned(),
             StateGeneration state => IsAwaitedIn(state)
-                ? throw Refusals.ToException(LoomErrorCode.StateAwaited)
+                ? throw Refusals.ToException(LoomErrorCode.NotInitialized)
                 : state,
         };
 

@@ -145,7 +145,7 @@ internal sealed class AuditReader
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new LoomException(
-                LoomErrorCode.Failed,
+                LoomErrorCode.MemberFailed,
                 $"The audit feed cannot be read here: {exception.Message} Try again, or ask another member."
             );
         }

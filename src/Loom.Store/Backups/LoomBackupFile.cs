@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>A backup in a folder or another storage, as its name and its first bytes describe it. It was not verified.</summary>
 public sealed record LoomBackupFile

@@ -5,7 +5,7 @@ using System.Text;
 using Loom.Raft.Platform;
 using Loom.Store.Backups;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// The keys of a key file for backups. The last key of the file encrypts, and every key decrypts. Keep a copy of the

@@ -136,9 +136,9 @@ internal static class CommandReader
         return new PutOperation(key, value)
         {
             Lease = reader.ReadInt64(),
-            PreviousValue = (flags & 1) != 0,
-            IgnoreValue = (flags & 2) != 0,
-            IgnoreLease = (flags & 4) != 0,
+            IncludePrevious = (flags & 1) != 0,
+            KeepValue = (flags & 2) != 0,
+            KeepLease = (flags & 4) != 0,
             Adds = (flags & 8) != 0,
         };
     }
@@ -147,7 +147,7 @@ internal static class CommandReader
     {
         Expect(ref reader, 3, "delete");
         int flags = ReadFlags(ref reader, 1);
-        return new DeleteOperation(ReadRange(ref reader)) { PreviousValues = flags != 0 };
+        return new DeleteOperation(ReadRange(ref reader)) { IncludePrevious = flags != 0 };
     }
 
     /// <summary>
@@ -168,7 +168,7 @@ internal static class CommandReader
             compares[i] = new Compare(
                 range,
                 (CompareTarget)target,
-                (CompareResult)result,
+                (CompareOperator)result,
                 reader.ReadInt64(),
                 ReadBytes(ref reader)
             );

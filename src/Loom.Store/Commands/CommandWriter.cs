@@ -188,7 +188,7 @@ internal static class CommandWriter
     {
         writer.WriteArrayHeader(4);
         writer.Write(
-            (put.PreviousValue ? 1 : 0) | (put.IgnoreValue ? 2 : 0) | (put.IgnoreLease ? 4 : 0) | (put.Adds ? 8 : 0)
+            (put.IncludePrevious ? 1 : 0) | (put.KeepValue ? 2 : 0) | (put.KeepLease ? 4 : 0) | (put.Adds ? 8 : 0)
         );
         writer.Write(put.Key.Span);
         writer.Write(put.Value.Span);
@@ -198,7 +198,7 @@ internal static class CommandWriter
     private static void Write(ref MessagePackWriter writer, DeleteOperation delete)
     {
         writer.WriteArrayHeader(3);
-        writer.Write(delete.PreviousValues ? 1 : 0);
+        writer.Write(delete.IncludePrevious ? 1 : 0);
         Write(ref writer, delete.Range);
     }
 
@@ -216,7 +216,7 @@ internal static class CommandWriter
         {
             writer.WriteArrayHeader(6);
             writer.Write((int)compare.Target);
-            writer.Write((int)compare.Result);
+            writer.Write((int)compare.Operator);
             Write(ref writer, compare.Range);
             writer.Write(compare.Number);
             writer.Write(compare.Value.Span);

@@ -30,7 +30,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
             {
                 await source.AttachAsync(start.Store).ConfigureAwait(false);
             }
-            catch (LoomException exception) when (exception.Code == LoomErrorCode.StateAwaited)
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.NotInitialized)
             {
                 later.Add(source);
                 LogFailure(exception);
@@ -76,7 +76,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
     private void LogFailure(LoomException exception)
     {
         string awaited =
-            exception.Code == LoomErrorCode.StateAwaited
+            exception.Code == LoomErrorCode.NotInitialized
                 ? start.Status?.Raft.Problem ?? "this member has no data yet"
                 : exception.Message;
         start.Store.Awaited = $"The configuration from the store is awaited: {awaited}";

@@ -46,7 +46,7 @@ internal sealed class LoomHostedService(
                 options.DataDirectory,
                 OptionText.Duration(options.DirectoryLockTimeout)
             );
-        if (configurations.Any(source => source.HoldsStart))
+        if (configurations.Any(source => source.WaitForFirstLoad))
         {
             await OpenWhenFreeAsync(options, cancellationToken).ConfigureAwait(false);
         }
@@ -139,7 +139,7 @@ internal sealed class LoomHostedService(
             start.Store.Awaited = null;
         }
 
-        StoreConfigurationSource[] first = [.. later.Where(source => source.HoldsStart)];
+        StoreConfigurationSource[] first = [.. later.Where(source => source.WaitForFirstLoad)];
 
         // The host's start-up timeout bounds it.
         await configuration.EndAsync(first, cancellationToken).ConfigureAwait(false);

@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>An alarm of a member: replicated, so that every member refuses alike.</summary>
 /// <param name="Kind">What it says.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What an alarm says. The numbers are in the log and in checkpoints: never renumber.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<AlarmKind>))]

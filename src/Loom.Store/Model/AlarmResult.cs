@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>Result of raising or disarming an alarm.</summary>
 /// <param name="Revision">The current revision: alarms add none.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>Who made a change of the audit feed. Values are on disk: never renumber.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<AuditActor>))]

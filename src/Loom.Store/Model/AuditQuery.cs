@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What to read of the audit feed. The default is all that this member keeps. No filter hides a gap.</summary>
 public sealed record AuditQuery

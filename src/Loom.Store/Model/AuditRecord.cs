@@ -1,7 +1,7 @@
 using System.Collections.ObjectModel;
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// One committed change, or a gap where changes may be missing (docs/operate/audit.md). It holds no value, no password

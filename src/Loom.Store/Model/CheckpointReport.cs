@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>A checkpoint of the records, as it was found.</summary>
 internal sealed record CheckpointReport

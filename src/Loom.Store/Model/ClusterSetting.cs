@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>A setting of the cluster, which can change while the cluster runs.</summary>
 /// <param name="Name">read-leases, placement-goal, quota, history, autopilot-failover-delay, autopilot-removal-delay,

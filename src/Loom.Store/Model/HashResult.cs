@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>Result of a hash.</summary>
 public sealed record HashResult

@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What a verified backup holds.</summary>
 public sealed record LoomBackupReport

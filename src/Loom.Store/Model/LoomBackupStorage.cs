@@ -1,6 +1,6 @@
 using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// A place where backups lie. The package Loom.S3 has one for S3-compatible servers: <c>LoomS3Storage</c>. For a

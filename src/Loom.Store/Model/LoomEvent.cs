@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// Something notable that a member saw or did, such as an election, a lost member or an alarm. It names no keys and no

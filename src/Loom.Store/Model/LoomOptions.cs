@@ -3,7 +3,7 @@ using Loom.Raft;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// Settings of a store. Nothing is required: without any, it is a cluster of one member with its data in

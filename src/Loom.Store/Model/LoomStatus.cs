@@ -1,6 +1,7 @@
 using Loom.Raft;
+using Loom.Store.Model;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>State of a replica of the store.</summary>
 public sealed record LoomStatus
@@ -60,7 +61,7 @@ public sealed record LoomStatus
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
     /// <summary>The damaged records of this replica.</summary>
-    internal Model.DamageReport Damage { get; init; } = Model.DamageReport.None;
+    internal DamageReport Damage { get; init; } = DamageReport.None;
 
     /// <summary>What may be lost: "You can lose any one datacenter." (PlacementProof).</summary>
     public string Placement { get; init; } = "";

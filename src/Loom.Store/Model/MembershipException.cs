@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>The cluster refuses a change of its members, or of a setting. Nothing was changed.</summary>
 public sealed class MembershipException : LoomException

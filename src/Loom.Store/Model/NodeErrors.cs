@@ -43,16 +43,16 @@ internal static class NodeErrors
             RaftErrorCode.Overloaded => LoomErrorCode.Overloaded,
             RaftErrorCode.DeadlineExceeded => LoomErrorCode.DeadlineExceeded,
             RaftErrorCode.Stopped => LoomErrorCode.Stopped,
-            RaftErrorCode.Failed => LoomErrorCode.Failed,
+            RaftErrorCode.Failed => LoomErrorCode.MemberFailed,
             RaftErrorCode.LeaderChanged => LoomErrorCode.LeaderChanged,
             RaftErrorCode.TooLarge => LoomErrorCode.RequestTooLarge,
-            RaftErrorCode.BadTransferTarget => LoomErrorCode.BadMember,
+            RaftErrorCode.BadTransferTarget => LoomErrorCode.InvalidMember,
             RaftErrorCode.CannotOpen => LoomErrorCode.CannotOpen,
             RaftErrorCode.NotLeader => LoomErrorCode.NotLeader,
             RaftErrorCode.Corruption => LoomErrorCode.Corruption,
             RaftErrorCode.NoSpace => LoomErrorCode.NoSpace,
             RaftErrorCode.NewHistory => LoomErrorCode.NewEpoch,
-            _ => LoomErrorCode.Failed,
+            _ => LoomErrorCode.MemberFailed,
         };
         bool unknown = isWrite && exception.Outcome == WriteOutcome.Unknown;
         string outcome =
@@ -100,16 +100,16 @@ internal static class NodeErrors
     /// <param name="what">The request.</param>
     public static LoomException LevelTooLow(int level, int needed, string what) =>
         new(
-            LoomErrorCode.OlderMember,
+            LoomErrorCode.FeatureNotSupported,
             $"The cluster has the feature level {level}, and {what} needs level {needed}. Outcome of this write: not applied. Upgrade all members, and then run: loom config set feature-level {needed}"
         );
 
-    public static LoomException TooMuchWork(long keys, long bytes) =>
+    public static LoomException RequestTooExpensive(long keys, long bytes) =>
         new(
-            LoomErrorCode.TooMuchWork,
+            LoomErrorCode.RequestTooExpensive,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"all writes wait while a transaction, or a delete that returns its previous pairs, is applied. This one looks at more than {keys:N0} keys, or reads more than {bytes >> 20} MiB of values. Nothing was applied. {Fix(LoomErrorCode.TooMuchWork)}"
+                $"all writes wait while a transaction, or a delete that returns its previous pairs, is applied. This one looks at more than {keys:N0} keys, or reads more than {bytes >> 20} MiB of values. Nothing was applied. {Fix(LoomErrorCode.RequestTooExpensive)}"
             )
         );
 
@@ -214,7 +214,7 @@ internal static class NodeErrors
             $"{path} exists already. Nothing was changed. Choose another name, or move it away."
         );
 
-    public static LoomException Importing() => new(LoomErrorCode.StateAwaited, ImportRuns);
+    public static LoomException Importing() => new(LoomErrorCode.NotInitialized, ImportRuns);
 
     public static LoomException Condemned() =>
         new(

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What the change of a setting has done, or would do.</summary>
 /// <param name="Before">The value that this member went by.</param>

@@ -3,7 +3,7 @@ using Loom.Store.Events;
 using Loom.Store.Model;
 using Loom.Store.Storage;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// Looks at the data directory of a member that does not run: every checksum, and whether a member would start from it.

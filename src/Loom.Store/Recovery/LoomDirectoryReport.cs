@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What a data directory holds.</summary>
 internal sealed record LoomDirectoryReport

@@ -6,7 +6,7 @@ using Loom.Store.Mvcc;
 using Loom.Store.State;
 using Loom.Store.Storage;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// Begins a new cluster from what a lost one has left, when no quorum of its data directories is left. The directories

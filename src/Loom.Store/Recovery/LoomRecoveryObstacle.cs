@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What stands against a new cluster that begins from surviving data directories.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<LoomRecoveryObstacle>))]

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// Which of the surviving data directories a new cluster should begin from, and what that may cost. Decides only by what

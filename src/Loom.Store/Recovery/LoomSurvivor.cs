@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// What one data directory of a stopped member would give if a new cluster began from it: the state at the end of its

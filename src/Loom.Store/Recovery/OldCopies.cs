@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// Finds surviving directories that cannot say what their member has acknowledged (E1, S8). Each of them is in order

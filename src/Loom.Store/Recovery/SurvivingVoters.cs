@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// The voters of a cluster of which only some directories are left: who is missing, and what the missing ones could

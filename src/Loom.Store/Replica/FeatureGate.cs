@@ -14,7 +14,7 @@ internal sealed class FeatureGate(IRaftNode node, Func<CancellationToken, ValueT
     private volatile int reached = FeatureLevel.First;
 
     /// <summary>Returns if the feature level of the cluster allows the command.</summary>
-    /// <exception cref="LoomException">OlderMember: it does not. NoQuorum: it is not known.</exception>
+    /// <exception cref="LoomException">FeatureNotSupported: it does not. NoQuorum: it is not known.</exception>
     public ValueTask RequireAsync(Command command, CancellationToken cancellationToken) =>
         CommandLevel.Of(command) is var level && level <= reached
             ? ValueTask.CompletedTask

@@ -63,7 +63,7 @@ internal sealed partial class StoreReplica
     {
         if (!Reads.IsAffordable(command))
         {
-            throw NodeErrors.TooMuchWork(RequestWork.MaxKeys, RequestWork.MaxBytes);
+            throw NodeErrors.RequestTooExpensive(RequestWork.MaxKeys, RequestWork.MaxBytes);
         }
 
         if (
@@ -134,7 +134,7 @@ internal sealed partial class StoreReplica
             LoomErrorCode stop = Stops(command);
             if (stop != 0)
             {
-                throw stop == LoomErrorCode.StateAwaited ? NodeErrors.Importing() : Refusals.ToException(stop);
+                throw stop == LoomErrorCode.NotInitialized ? NodeErrors.Importing() : Refusals.ToException(stop);
             }
         }
 

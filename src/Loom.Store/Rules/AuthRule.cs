@@ -78,7 +78,7 @@ internal static class AuthRule
     {
         if (!after.IsWithinLimits)
         {
-            return LoomErrorCode.TooMuchAuth;
+            return LoomErrorCode.AuthLimitExceeded;
         }
 
         if (!ReferenceEquals(after, state.Auth))
@@ -145,7 +145,7 @@ internal static class AuthRule
         }
 
         return user.Roles.Count == AuthLimits.MaxRolesOfUser
-            ? LoomErrorCode.TooMuchAuth
+            ? LoomErrorCode.AuthLimitExceeded
             : Set(
                 state,
                 state.Auth.With(
@@ -203,7 +203,7 @@ internal static class AuthRule
         ];
         permissions.Sort(static (x, y) => AuthStateCodec.Compare(x.Range, y.Range));
         return permissions.Count > AuthLimits.MaxPermissions
-            ? LoomErrorCode.TooMuchAuth
+            ? LoomErrorCode.AuthLimitExceeded
             : Set(state, state.Auth.With(role with { Permissions = permissions }));
     }
 

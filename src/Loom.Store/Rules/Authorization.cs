@@ -110,11 +110,11 @@ internal static class Authorization
 
     private static bool IsPermitted(PutOperation put, Grants grants) =>
         grants.MayWrite(KeyRange.Single(put.Key))
-        && (!ShowsPrevious(put.PreviousValue || put.Adds) || grants.MayRead(KeyRange.Single(put.Key)))
+        && (!ShowsPrevious(put.IncludePrevious || put.Adds) || grants.MayRead(KeyRange.Single(put.Key)))
         && (put.Lease == 0 || grants.MayUse(put.Lease));
 
     private static bool IsPermitted(DeleteOperation delete, Grants grants) =>
-        grants.MayWrite(delete.Range) && (!ShowsPrevious(delete.PreviousValues) || grants.MayRead(delete.Range));
+        grants.MayWrite(delete.Range) && (!ShowsPrevious(delete.IncludePrevious) || grants.MayRead(delete.Range));
 
     private static bool IsPermitted(Transaction transaction, Grants grants)
     {

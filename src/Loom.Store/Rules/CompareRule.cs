@@ -29,7 +29,7 @@ internal static class CompareRule
             if (isFirst && !page.HasKeys)
             {
                 return compare.Target != CompareTarget.Value
-                    && Relates(compare.Result, 0L.CompareTo(IsNumeric(compare.Target) ? compare.Number : 0));
+                    && Relates(compare.Operator, 0L.CompareTo(IsNumeric(compare.Target) ? compare.Number : 0));
             }
 
             if (page.Unread is { } unread && !HoldsFor(compare, state, unread))
@@ -50,7 +50,7 @@ internal static class CompareRule
     {
         List<KeyValue> pairs = [];
         state.Read(CollectionsMarshal.AsSpan(records), pairs);
-        return pairs.TrueForAll(pair => Relates(compare.Result, Order(compare, pair)));
+        return pairs.TrueForAll(pair => Relates(compare.Operator, Order(compare, pair)));
     }
 
     private static bool IsNumeric(CompareTarget target) =>
@@ -67,13 +67,13 @@ internal static class CompareRule
             _ => 0, // an unknown target compares as equal, as in etcd
         };
 
-    private static bool Relates(CompareResult result, int order) =>
+    private static bool Relates(CompareOperator result, int order) =>
         result switch
         {
-            CompareResult.Equal => order == 0,
-            CompareResult.Greater => order > 0,
-            CompareResult.Less => order < 0,
-            CompareResult.NotEqual => order != 0,
+            CompareOperator.Equal => order == 0,
+            CompareOperator.Greater => order > 0,
+            CompareOperator.Less => order < 0,
+            CompareOperator.NotEqual => order != 0,
             _ => true,
         };
 
@@ -99,7 +99,7 @@ internal static class CompareRule
             HasKeys = true;
             if (TryOrder(key, head, out int order))
             {
-                Fails = !Relates(compare.Result, order);
+                Fails = !Relates(compare.Operator, order);
                 return !Fails;
             }
 

@@ -16,7 +16,7 @@ internal static class DeleteRule
 
     public static long Stage(DeleteOperation delete, StagedView state, bool wantsResult, out DeleteResult? result)
     {
-        List<KeyValue>? previous = wantsResult && delete.PreviousValues ? [] : null;
+        List<KeyValue>? previous = wantsResult && delete.IncludePrevious ? [] : null;
         if (previous is not null)
         {
             _ = RangeReads.InKeyOrder(new RangeQuery(delete.Range), state, previous);
@@ -27,7 +27,7 @@ internal static class DeleteRule
             ? new DeleteResult
             {
                 Revision = new Revision(state.Revision),
-                Deleted = deleted,
+                DeletedCount = deleted,
                 Previous = previous ?? (IReadOnlyList<KeyValue>)[],
             }
             : null;

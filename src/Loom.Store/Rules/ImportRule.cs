@@ -27,7 +27,7 @@ internal static class ImportRule
                 or AuditNoteCommand
                 or TokenUseCommand
             ? 0
-            : LoomErrorCode.StateAwaited;
+            : LoomErrorCode.NotInitialized;
 
     public static Decision Decide(ImportStep step, StagedView state)
     {
@@ -186,7 +186,7 @@ internal static class ImportRule
         {
             AuthState joined = state.Auth.Join(AuthStateCodec.Decode(finish.Users.Span));
             state.Batch.Auth = joined;
-            return !joined.IsWithinLimits ? LoomErrorCode.TooMuchAuth
+            return !joined.IsWithinLimits ? LoomErrorCode.AuthLimitExceeded
                 : joined.IsEnabled && joined.FindUser(AuthUser.Root) is not { IsRoot: true }
                     ? LoomErrorCode.RootRoleMissing
                 : 0;

@@ -33,7 +33,7 @@ internal static class PutRule
 
     /// <summary>Keeping a value or lease needs one.</summary>
     public static LoomErrorCode CheckKey(PutOperation put, IReadState state) =>
-        (put.IgnoreValue || put.IgnoreLease) && !state.TryGetHead(put.Key, out _) ? LoomErrorCode.KeyNotFound : 0;
+        (put.KeepValue || put.KeepLease) && !state.TryGetHead(put.Key, out _) ? LoomErrorCode.KeyNotFound : 0;
 
     /// <summary>
     /// Returns a refusal, or 0. KeyNotFound: the key that the put wants to keep something of is gone, which only an earlier
@@ -42,14 +42,14 @@ internal static class PutRule
     public static LoomErrorCode Stage(PutOperation put, StagedView state, bool wantsResult, out PutResult? result)
     {
         result = null;
-        bool keeps = put.IgnoreValue || put.IgnoreLease;
-        KeyValue? previous = put.ReadsRecord || (put.PreviousValue && wantsResult) ? state.Find(put.Key, 0) : null;
+        bool keeps = put.KeepValue || put.KeepLease;
+        KeyValue? previous = put.ReadsRecord || (put.IncludePrevious && wantsResult) ? state.Find(put.Key, 0) : null;
         if (keeps && previous is null)
         {
             return LoomErrorCode.KeyNotFound;
         }
 
-        ReadOnlyMemory<byte> value = put.IgnoreValue ? previous!.Value : put.Value;
+        ReadOnlyMemory<byte> value = put.KeepValue ? previous!.Value : put.Value;
         if (put.Adds && Add(previous, ref value, state) is not 0 and var refusal)
         {
             return refusal;
@@ -69,10 +69,10 @@ internal static class PutRule
             value,
             exists ? head.Create : revision,
             version,
-            put.IgnoreLease || put.Adds ? previous?.Lease ?? 0 : put.Lease
+            put.KeepLease || put.Adds ? previous?.Lease ?? 0 : put.Lease
         );
         result = wantsResult
-            ? new PutResult { Revision = new Revision(revision), Previous = put.PreviousValue ? previous : null }
+            ? new PutResult { Revision = new Revision(revision), Previous = put.IncludePrevious ? previous : null }
             : null;
         return 0;
     }

@@ -30,7 +30,11 @@ internal static class RangeRule
         Revision revision = new(state.Revision);
         if (query.CountOnly)
         {
-            return new RangeResult { Revision = revision, Count = state.Count(query.Range, query.Revision.Number) };
+            return new RangeResult
+            {
+                Revision = revision,
+                TotalCount = state.Count(query.Range, query.Revision.Number),
+            };
         }
 
         if (IsChosen(query))
@@ -44,8 +48,8 @@ internal static class RangeRule
             return new RangeResult
             {
                 Revision = revision,
-                Pairs = pair is null ? [] : [pair],
-                Count = pair is null ? 0 : 1,
+                KeyValues = pair is null ? [] : [pair],
+                TotalCount = pair is null ? 0 : 1,
             };
         }
 
@@ -55,9 +59,9 @@ internal static class RangeRule
         return new RangeResult
         {
             Revision = revision,
-            Pairs = pairs,
-            More = query.SkipsCount ? !isAll : count > pairs.Count,
-            Count = count,
+            KeyValues = pairs,
+            HasMore = query.SkipsCount ? !isAll : count > pairs.Count,
+            TotalCount = count,
         };
     }
 
@@ -114,9 +118,9 @@ internal static class RangeRule
         return new RangeResult
         {
             Revision = new Revision(state.Revision),
-            Pairs = pairs,
-            More = more,
-            Count = count,
+            KeyValues = pairs,
+            HasMore = more,
+            TotalCount = count,
         };
     }
 

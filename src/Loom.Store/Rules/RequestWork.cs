@@ -36,7 +36,7 @@ internal ref struct RequestWork(ReadView state)
         command switch
         {
             TransactionCommand transaction => new RequestWork(state).Add(transaction.Transaction),
-            DeleteCommand delete => !delete.Delete.PreviousValues || new RequestWork(state).Add(delete.Delete),
+            DeleteCommand delete => !delete.Delete.IncludePrevious || new RequestWork(state).Add(delete.Delete),
 
             // These look at no more than they name.
             PutCommand or ControlCommand => true,
@@ -65,7 +65,7 @@ internal ref struct RequestWork(ReadView state)
         {
             bool isWithin = operation switch
             {
-                PutOperation put => !(put.PreviousValue || put.ReadsRecord)
+                PutOperation put => !(put.IncludePrevious || put.ReadsRecord)
                     || Add(KeyRange.Single(put.Key), state, true, 0),
                 DeleteOperation delete => Add(delete),
                 RangeOperation range => Add(range.Query),
@@ -84,13 +84,13 @@ internal ref struct RequestWork(ReadView state)
 
     private bool Add(DeleteOperation delete)
     {
-        if (delete.Range.IsSingle && !delete.PreviousValues)
+        if (delete.Range.IsSingle && !delete.IncludePrevious)
         {
             return true;
         }
 
         long before = keys;
-        _ = Add(delete.Range, state, delete.PreviousValues, 0);
+        _ = Add(delete.Range, state, delete.IncludePrevious, 0);
         largestDelete = Math.Max(largestDelete, keys - before);
         return IsWithin;
     }

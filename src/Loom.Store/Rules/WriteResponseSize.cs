@@ -45,8 +45,10 @@ internal static class WriteResponseSize
     private static long Weigh(Operation operation, in ReadView state) =>
         operation switch
         {
-            PutOperation put => put.PreviousValue ? RangeWeight.Of(new RangeQuery(KeyRange.Single(put.Key)), state) : 0,
-            DeleteOperation delete => delete.PreviousValues ? RangeWeight.Of(new RangeQuery(delete.Range), state) : 0,
+            PutOperation put => put.IncludePrevious
+                ? RangeWeight.Of(new RangeQuery(KeyRange.Single(put.Key)), state)
+                : 0,
+            DeleteOperation delete => delete.IncludePrevious ? RangeWeight.Of(new RangeQuery(delete.Range), state) : 0,
             RangeOperation range => RangeWeight.Of(range.Query, state),
             ConflictOperation => 0,
             NestedOperation nested => Weigh(nested.Transaction, state),

@@ -217,7 +217,7 @@ internal sealed class RecordDirectory : IRecordDirectory
                     is (
                         IOException
                         or FASTER.core.FasterException
-                        or LoomException { Code: LoomErrorCode.Corruption or LoomErrorCode.Failed }
+                        or LoomException { Code: LoomErrorCode.Corruption or LoomErrorCode.MemberFailed }
                         or RaftException { Code: RaftErrorCode.Corruption }
                     )
             )

@@ -43,7 +43,7 @@ internal sealed class RecordErrors(Action<Exception>? onError)
             throw closed
                 ? Refusals.Closed()
                 : new LoomException(
-                    LoomErrorCode.Failed,
+                    LoomErrorCode.MemberFailed,
                     $"The record store of this replica failed and serves nothing more: {exception.Message}",
                     WriteOutcome.Unknown,
                     exception

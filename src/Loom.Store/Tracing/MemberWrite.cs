@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>One member's part in a write. A duration is null if it has not ended, or if it is not known.</summary>
 /// <param name="Name">The member.</param>

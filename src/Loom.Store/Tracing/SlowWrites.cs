@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>The response of <see cref="ILoomDiagnostics.SlowestWritesAsync"/>.</summary>
 /// <param name="Writes">The slowest first.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>What took the most time of a write.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<WriteCause>))]

@@ -1,6 +1,6 @@
 using Loom.Store.Tracing;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// Holds the writes that were made since <see cref="ILoomDiagnostics.RecordWrites"/>. It takes the first 1,000 and ignores the

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// Where the time of one write went, and which members had it on their disks. Each duration was measured on one

@@ -1,4 +1,4 @@
-namespace Loom.Store;
+namespace Loom.Administration;
 
 /// <summary>
 /// The stages of a write on the member where it was made, in their order. They add up to

@@ -9,9 +9,9 @@ internal sealed class PublishedEvent(WatchEvent plain)
 
     public WatchEvent Plain => plain;
 
-    public ReadOnlySpan<byte> Key => plain.Pair.Key.Span;
+    public ReadOnlySpan<byte> Key => plain.KeyValue.Key.Span;
 
-    public long Bytes => Overhead + plain.Pair.Key.Length + plain.Pair.Value.Length;
+    public long Bytes => Overhead + plain.KeyValue.Key.Length + plain.KeyValue.Value.Length;
 
     /// <summary>
     /// The event with the previous pair, once a watch has read that pair. Null as well if the pair is too large to be

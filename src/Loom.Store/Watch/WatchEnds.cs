@@ -24,7 +24,7 @@ internal static class WatchEnds
 
     public static LoomException Failed(string why) =>
         new(
-            LoomErrorCode.Failed,
+            LoomErrorCode.MemberFailed,
             $"this member failed and delivers nothing more: {why.TrimEnd('.')}. Go on at another member, from the revision after the last that was delivered."
         );
 

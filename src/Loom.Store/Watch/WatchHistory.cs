@@ -83,7 +83,7 @@ internal static class WatchHistory
     /// <summary>The pair before an event; null: none, or it is compacted or lost.</summary>
     public static KeyValue? Previous(Func<StateGeneration> current, PublishedEvent change)
     {
-        long at = change.Plain.Pair.ModRevision.Number - 1;
+        long at = change.Plain.KeyValue.ModRevision.Number - 1;
         while (true)
         {
             StateGeneration state = current();
@@ -276,7 +276,7 @@ internal static class WatchHistory
     {
         if (
             query.Range.Contains(RecordCodec.ReadHeader(at, record.Span).Key)
-            && (RecordCodec.IsTombstone(record.Span) ? query.Deletes : query.Puts)
+            && (RecordCodec.IsTombstone(record.Span) ? query.IncludeDeletes : query.IncludePuts)
         )
         {
             found.Add(PublishedEvent.Read(at, record));

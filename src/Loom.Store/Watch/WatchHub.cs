@@ -315,7 +315,7 @@ internal sealed class WatchHub
         {
             foreach (Watcher watcher in all)
             {
-                if (!watcher.Query.Progress || !watcher.IsLive || watcher.Next > dispatched + 1)
+                if (!watcher.Query.IncludeProgress || !watcher.IsLive || watcher.Next > dispatched + 1)
                 {
                     continue;
                 }
@@ -368,7 +368,7 @@ internal sealed class WatchHub
 
         if (state.IsAwaited)
         {
-            throw Refusals.ToException(LoomErrorCode.StateAwaited);
+            throw Refusals.ToException(LoomErrorCode.NotInitialized);
         }
 
         if (state.Import is not null)

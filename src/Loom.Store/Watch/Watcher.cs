@@ -87,7 +87,8 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
         }
     }
 
-    public bool Wants(ReadOnlySpan<byte> record) => RecordCodec.IsTombstone(record) ? query.Deletes : query.Puts;
+    public bool Wants(ReadOnlySpan<byte> record) =>
+        RecordCodec.IsTombstone(record) ? query.IncludeDeletes : query.IncludePuts;
 
     /// <summary>The hub: queues a revision. False: there is no room, and it has fallen behind.</summary>
     public bool TryPush(PublishedRevision revision, int maxQueued)

@@ -68,7 +68,7 @@ internal sealed class WatcherReader(WatchHub hub)
 
         return new WatchBatch(new Revision(step.Revision), events)
         {
-            Current = new Revision(step.Current),
+            StoreRevision = new Revision(step.Current),
             IsHistory = step.IsHistory,
         };
     }
@@ -104,7 +104,7 @@ internal sealed class WatcherReader(WatchHub hub)
     /// </summary>
     private WatchEvent Shape(Watcher watcher, PublishedEvent change)
     {
-        if (!watcher.Query.PreviousValues)
+        if (!watcher.Query.IncludePrevious)
         {
             return change.Plain;
         }

@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store;
 using Loom.Testing.Clock;
 
 namespace Loom.Testing.Cluster;

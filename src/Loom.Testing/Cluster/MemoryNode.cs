@@ -5,7 +5,6 @@ using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Rpc;
 using Loom.Raft.Snapshots;
-using Loom.Store;
 using Loom.Store.Commands;
 using Loom.Testing.Clock;
 

@@ -8,6 +8,7 @@ using Loom.TestNodes;
 using Loom.TestSupport;
 using V3Electionpb;
 using V3Lockpb;
+using Compare = Etcdserverpb.Compare;
 
 namespace Loom.AspNetCore.Tests.Clients;
 

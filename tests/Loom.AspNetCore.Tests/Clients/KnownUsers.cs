@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Net.Client;
 using Loom.Client.Protos.Etcd;
+using Permission = Loom.Client.Protos.Etcd.Permission;
 
 namespace Loom.AspNetCore.Tests.Clients;
 

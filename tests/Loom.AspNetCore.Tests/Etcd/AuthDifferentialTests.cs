@@ -5,6 +5,8 @@ using Grpc.Core.Interceptors;
 using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Loom.TestSupport;
+using Compare = Loom.Client.Protos.Etcd.Compare;
+using Permission = Loom.Client.Protos.Etcd.Permission;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -1,5 +1,7 @@
 using Google.Protobuf;
 using Loom.Client.Protos.Etcd;
+using Compare = Loom.Client.Protos.Etcd.Compare;
+using Permission = Loom.Client.Protos.Etcd.Permission;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

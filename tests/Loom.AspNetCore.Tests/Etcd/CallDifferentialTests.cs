@@ -4,7 +4,8 @@ using Grpc.Core;
 using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using static Loom.Client.Protos.Etcd.RangeRequest.Types;
+using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
+using SortTarget = Loom.Client.Protos.Etcd.RangeRequest.Types.SortTarget;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -123,7 +124,7 @@ internal sealed class CallDifferentialTests
             return;
         }
 
-        KeyValue[] ordered =
+        EtcdKeyValue[] ordered =
             range.Limit > 0
                 ? [.. response.Kvs.Select(pair => SortedBy(range.SortTarget, pair))]
                 :
@@ -135,10 +136,10 @@ internal sealed class CallDifferentialTests
         response.Kvs.Add(ordered);
     }
 
-    private static IEnumerable<List<KeyValue>> Runs(SortTarget target, IEnumerable<KeyValue> pairs)
+    private static IEnumerable<List<EtcdKeyValue>> Runs(SortTarget target, IEnumerable<EtcdKeyValue> pairs)
     {
-        List<KeyValue> run = [];
-        foreach (KeyValue pair in pairs)
+        List<EtcdKeyValue> run = [];
+        foreach (EtcdKeyValue pair in pairs)
         {
             if (run.Count > 0 && !SortedBy(target, run[0]).Equals(SortedBy(target, pair)))
             {
@@ -152,7 +153,7 @@ internal sealed class CallDifferentialTests
         yield return run;
     }
 
-    private static KeyValue SortedBy(SortTarget target, KeyValue pair) =>
+    private static EtcdKeyValue SortedBy(SortTarget target, EtcdKeyValue pair) =>
         target switch
         {
             SortTarget.Version => new() { Version = pair.Version },

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Loom.Client.Protos.Etcd;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Compare = Loom.Client.Protos.Etcd.Compare;
@@ -335,8 +334,8 @@ internal sealed class DenialTests
         await auth.AddUserAsync("bob", Password);
         await auth.AddRoleAsync("a");
         await auth.AddRoleAsync("other");
-        await auth.GrantPermissionAsync("a", new(Store.PermissionKind.ReadWrite, Store.KeyRange.Prefix("a/")));
-        await auth.GrantPermissionAsync("a", new(Store.PermissionKind.Write, Store.KeyRange.Single("w"u8.ToArray())));
+        await auth.GrantPermissionAsync("a", new(PermissionKind.ReadWrite, KeyRange.Prefix("a/")));
+        await auth.GrantPermissionAsync("a", new(PermissionKind.Write, KeyRange.Single("w"u8.ToArray())));
         await auth.GrantRoleAsync("ann", "a");
         await node.Store.Leases.GrantAsync(TimeSpan.FromHours(1), 21);
         await node.Store.Leases.GrantAsync(TimeSpan.FromHours(1), 22);
@@ -536,7 +535,7 @@ internal sealed class DenialTests
         await auth.GrantRoleAsync("root", "root");
         await auth.AddUserAsync("ann", Password);
         await auth.AddRoleAsync("a");
-        await auth.GrantPermissionAsync("a", new(Store.PermissionKind.Read, Store.KeyRange.Prefix("a/")));
+        await auth.GrantPermissionAsync("a", new(PermissionKind.Read, KeyRange.Prefix("a/")));
         await auth.GrantRoleAsync("ann", "a");
         await auth.EnableAsync();
         AuthenticateResponse login = (AuthenticateResponse)

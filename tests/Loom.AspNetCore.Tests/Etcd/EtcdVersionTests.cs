@@ -41,7 +41,7 @@ internal sealed class EtcdVersionTests
     [Test]
     public async Task The_fields_of_3_6_are_filled()
     {
-        await using TestNode node = await TestNode.StartAsync(options: new Store.LoomOptions { QuotaBytes = 5 << 20 });
+        await using TestNode node = await TestNode.StartAsync(options: new LoomOptions { QuotaBytes = 5 << 20 });
         await node.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
         Maintenance.MaintenanceClient maintenance = new(node.Channel);
         StatusResponse status = await maintenance.StatusAsync(new StatusRequest());

@@ -17,7 +17,7 @@ internal sealed class EtcdctlAuthTests
 
     [SetUp]
     public async Task StartAsync() =>
-        node = await TestNode.StartAsync(options: new Loom.Store.LoomOptions { PasswordCost = 4 });
+        node = await TestNode.StartAsync(options: new Loom.LoomOptions { PasswordCost = 4 });
 
     [TearDown]
     public async Task StopAsync() => await node.DisposeAsync();
@@ -185,14 +185,14 @@ internal sealed class EtcdctlAuthTests
 
     private async Task SetUpAsync()
     {
-        Loom.Store.ILoomAuth auth = node.Store.Auth;
+        Loom.Administration.ILoomAuth auth = node.Store.Auth;
         await auth.AddUserAsync("root", "pr");
         await auth.GrantRoleAsync("root", "root");
         await auth.AddUserAsync("ann", "pa");
         await auth.AddRoleAsync("team");
         await auth.GrantPermissionAsync(
             "team",
-            new(Loom.Store.PermissionKind.ReadWrite, Loom.Store.KeyRange.Prefix("team/"))
+            new(Loom.Administration.PermissionKind.ReadWrite, Loom.KeyRange.Prefix("team/"))
         );
         await auth.GrantRoleAsync("ann", "team");
         await auth.EnableAsync();

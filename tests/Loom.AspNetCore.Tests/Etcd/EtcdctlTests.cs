@@ -141,8 +141,8 @@ internal sealed class EtcdctlTests
         await using TestNode own = await TestNode.StartAsync();
         string Ctl(params string[] arguments) => Interop.Run("etcdctl", ["--endpoints", own.Endpoint, .. arguments]);
         Assert.That(Ctl("alarm", "list"), Is.Empty);
-        await own.Store.Maintenance.RaiseAlarmAsync(Loom.Store.AlarmKind.NoSpace, new MemberId(7));
-        await own.Store.Maintenance.RaiseAlarmAsync(Loom.Store.AlarmKind.LowDisk, new MemberId(7));
+        await own.Store.Maintenance.RaiseAlarmAsync(Loom.Administration.AlarmKind.NoSpace, new MemberId(7));
+        await own.Store.Maintenance.RaiseAlarmAsync(Loom.Administration.AlarmKind.LowDisk, new MemberId(7));
         Assert.That(Ctl("alarm", "list"), Is.EqualTo("memberID:7 alarm:NOSPACE \n"), "both of ours are one of etcd's");
         Assert.That(Ctl("endpoint", "status"), Does.Contain("memberID:7 alarm:NOSPACE "));
         Assert.That(
@@ -184,7 +184,7 @@ internal sealed class EtcdctlTests
         try
         {
             Assert.That(Ctl("snapshot", "save", file), Does.Contain($"Snapshot saved at {file}"));
-            Loom.Store.LoomBackupReport report = Loom.Store.LoomBackup.Verify(file);
+            Loom.Administration.LoomBackupReport report = Loom.Administration.LoomBackup.Verify(file);
             Loom.Client.Protos.Etcd.RangeResponse all = node.Kv.Range(
                 new()
                 {

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Loom.Client.Protos.Etcd;
+using Compare = Loom.Client.Protos.Etcd.Compare;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

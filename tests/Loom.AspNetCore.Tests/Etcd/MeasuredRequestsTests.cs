@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Etcd;
+using Compare = Loom.Client.Protos.Etcd.Compare;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -1,6 +1,5 @@
 using Loom.AspNetCore.Etcd;
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd;

@@ -2,7 +2,10 @@ using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Loom.Client.Protos.Etcd;
 using static Loom.Client.Protos.Etcd.Compare.Types;
-using static Loom.Client.Protos.Etcd.RangeRequest.Types;
+using Compare = Loom.Client.Protos.Etcd.Compare;
+using CompareTarget = Loom.Client.Protos.Etcd.Compare.Types.CompareTarget;
+using SortOrder = Loom.Client.Protos.Etcd.RangeRequest.Types.SortOrder;
+using SortTarget = Loom.Client.Protos.Etcd.RangeRequest.Types.SortTarget;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -5,7 +5,8 @@ using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using static Loom.Client.Protos.Etcd.RangeRequest.Types;
+using SortOrder = Loom.Client.Protos.Etcd.RangeRequest.Types.SortOrder;
+using SortTarget = Loom.Client.Protos.Etcd.RangeRequest.Types.SortTarget;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -241,7 +242,7 @@ internal sealed class RangeStreamTests
                         QueueTimeout = TimeSpan.FromMilliseconds(300),
                     },
                 },
-            new Store.LoomOptions { PasswordCost = 4 }
+            new LoomOptions { PasswordCost = 4 }
         );
         for (int i = 0; i < keys; i++)
         {

@@ -127,7 +127,7 @@ internal sealed class ReadMetadataTests
     private static ReadLease LeaseBesideWriteOf(string key)
     {
         byte[] put = CommandWriter.Encode(
-            new PutCommand(new Store.PutOperation(ByteString.CopyFromUtf8(key).Memory, default))
+            new PutCommand(new PutOperation(ByteString.CopyFromUtf8(key).Memory, default))
         );
         return new ReadLease(2, long.MaxValue, 11, 10, new PendingEntry(11, isCommand: true, put, null));
     }

@@ -7,7 +7,6 @@ using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Tests.Etcd.Gateway;
 using Loom.Client.Protos.Etcd;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Locks = Loom.Client.Protos.Etcd.Locks;
@@ -42,7 +41,7 @@ internal sealed class RecipeTests
         Locks.LockResponse held = await locks.LockAsync(new Locks.LockRequest { Name = B("a") }, Timeout);
         long lease = (await node.Store.Leases.ListAsync()).Ids.Single();
         Assert.That(held.Key.ToStringUtf8(), Is.EqualTo($"a/{lease:x}"));
-        Assert.That((await node.Store.Leases.TimeToLiveAsync(lease)).Granted, Is.EqualTo(TimeSpan.FromSeconds(60)));
+        Assert.That((await node.Store.Leases.GetAsync(lease)).TimeToLive, Is.EqualTo(TimeSpan.FromSeconds(60)));
         using CancellationTokenSource cancel = new();
         Task waiting = locks
             .LockAsync(new Locks.LockRequest { Name = B("a") }, cancellationToken: cancel.Token)
@@ -215,7 +214,7 @@ internal sealed class RecipeTests
         Assert.That(await candidate.StandardOutput.ReadLineAsync(), Does.StartWith("boss/"));
         Assert.That(await follower.StandardOutput.ReadLineAsync(), Does.StartWith("boss/"));
         Assert.That(await follower.StandardOutput.ReadLineAsync(), Is.EqualTo("ctl"));
-        Assert.That((await election.GetLeaderAsync())!.Leader.Value.ToArray(), Is.EqualTo("ctl"u8.ToArray()));
+        Assert.That((await election.GetLeaderAsync())!.KeyValue.Value.ToArray(), Is.EqualTo("ctl"u8.ToArray()));
         Interrupt(candidate);
         follower.Kill();
     }

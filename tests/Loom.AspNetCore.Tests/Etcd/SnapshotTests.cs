@@ -3,7 +3,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Etcd;
 using Loom.Server.Configuration;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Etcd;
+using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -51,7 +52,7 @@ internal sealed class WatchResponsesTests
             {
                 new Event
                 {
-                    Kv = new KeyValue
+                    Kv = new EtcdKeyValue
                     {
                         Key = ByteString.CopyFromUtf8("k"),
                         Value = ByteString.CopyFrom(new byte[bytes]),

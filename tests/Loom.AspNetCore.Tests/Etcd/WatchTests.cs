@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Etcd;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Watch = Loom.Client.Protos.Etcd.Watch;

@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -2,7 +2,6 @@ using System.Net;
 using Grpc.Core;
 using Loom.Client.Protos;
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestNodes;
 
 namespace Loom.AspNetCore.Tests.Health;

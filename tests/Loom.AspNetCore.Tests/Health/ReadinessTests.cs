@@ -1,6 +1,5 @@
 using System.Net;
 using Loom.Client.Protos;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;

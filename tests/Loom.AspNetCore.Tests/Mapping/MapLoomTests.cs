@@ -1,7 +1,6 @@
 using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Authentication.BearerToken;

@@ -8,7 +8,6 @@ using Loom.AspNetCore.Metrics;
 using Loom.Client.Protos.Etcd;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
-using Loom.Store;
 using Loom.TestNodes;
 
 namespace Loom.AspNetCore.Tests.Metrics;

@@ -1,4 +1,3 @@
-using Loom.Store;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests.Contract;
@@ -46,7 +45,7 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
         });
 
         Assert.That(
-            (await byName.All().PageAsync(10)).Records.Select(one => $"{one.Key}={one.Value}"),
+            (await byName.All().ToPageAsync(10)).Records.Select(one => $"{one.Key}={one.Value}"),
             Is.EqualTo(new[] { "2=ann" })
         );
         Assert.That(await byName.All().CountAsync(), Is.EqualTo(1));
@@ -125,14 +124,14 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
     public async Task The_store_leads_to_its_locks_and_queues_and_knows_its_revision()
     {
         await using LockHandle hold = await Store.LockAsync(Prefix + "lock");
-        Revision written = await hold.Store.PutAsync(Prefix + "k", 1);
+        Revision written = await hold.Fenced.PutAsync(Prefix + "k", 1);
         LoomJobs jobs = Store.Jobs(Prefix.TrimEnd('/'));
         EnqueueResult job = await jobs.EnqueueAsync("hello", new() { Kind = "greeting" });
         StoreInfo info = await Store.GetInfoAsync();
 
         Assert.That((await jobs.GetAsync(job.Id))!.GetPayload<string>(), Is.EqualTo("hello"));
         Assert.That(info.Revision.Number, Is.GreaterThan(written.Number));
-        Assert.That((info.Epoch, info.HasQuorum), Is.EqualTo((hold.Token.Epoch, true)));
+        Assert.That((info.Epoch, info.HasQuorum), Is.EqualTo((hold.FencingToken.Epoch, true)));
     }
 
     /// <summary>As another caller: a write inside the function would be refused.</summary>

@@ -1,5 +1,4 @@
 using Loom.Client.Tests.Support;
-using Loom.Store;
 using Loom.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -59,7 +58,7 @@ internal abstract class ContractFixture(StoreKind kind)
         pair is null ? "none" : $"{Steps.Text(pair.Key)[Prefix.Length..]}={Steps.Text(pair.Value)}";
 
     protected async Task<string> ShowAllAsync(RangeQuery? query = null) =>
-        string.Join(' ', (await Store.RangeAsync(query ?? new RangeQuery(All))).Pairs.Select(Show));
+        string.Join(' ', (await Store.RangeAsync(query ?? new RangeQuery(All))).KeyValues.Select(Show));
 
     /// <summary>Starts a host whose services use the store of this fixture.</summary>
     protected async Task<IHost> StartHostAsync(Action<LoomBuilder, HostApplicationBuilder> configure)

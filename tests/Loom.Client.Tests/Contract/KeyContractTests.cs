@@ -1,6 +1,5 @@
-using Loom.Store;
 using static Loom.Client.Tests.Support.Steps;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Client.Tests.Contract;
 
@@ -12,7 +11,7 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
     {
         Assert.That(await Store.GetAsync(Key("a")), Is.Null);
         Revision first = await PutAsync("a", "1");
-        PutResult second = await Store.PutAsync(new PutOperation(Key("a"), Bytes("2")) { PreviousValue = true });
+        PutResult second = await Store.PutAsync(new PutOperation(Key("a"), Bytes("2")) { IncludePrevious = true });
 
         Assert.That((Show(second.Previous), second.Deduplicated), Is.EqualTo(("a=1", false)));
         ReadConsistency[] all =
@@ -52,7 +51,7 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
         RangeQuery all = new(All);
 
         RangeResult limited = await Store.RangeAsync(all with { Limit = 2 });
-        Assert.That((limited.Pairs.Count, limited.More, limited.Count), Is.EqualTo((2, true, 3L)));
+        Assert.That((limited.KeyValues.Count, limited.HasMore, limited.TotalCount), Is.EqualTo((2, true, 3L)));
         Assert.That(limited.Revision, Is.GreaterThanOrEqualTo(last));
         Assert.That(
             await ShowAllAsync(all with { SortTarget = SortTarget.Value, SortOrder = SortOrder.Descend }),
@@ -69,11 +68,11 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
     {
         await Task.WhenAll(PutAsync("a", "1"), PutAsync("b", "2"));
 
-        DeleteResult deleted = await Store.DeleteAsync(new DeleteOperation(All) { PreviousValues = true });
+        DeleteResult deleted = await Store.DeleteAsync(new DeleteOperation(All) { IncludePrevious = true });
 
-        Assert.That(deleted.Deleted, Is.EqualTo(2));
+        Assert.That(deleted.DeletedCount, Is.EqualTo(2));
         Assert.That(deleted.Previous.Select(Show), Is.EqualTo(["a=1", "b=2"]));
-        Assert.That((await Store.DeleteAsync(All)).Deleted, Is.Zero);
+        Assert.That((await Store.DeleteAsync(All)).DeletedCount, Is.Zero);
     }
 
     [Test]
@@ -96,13 +95,13 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
 
         TransactionResult nested = (TransactionResult)taken.Results[0];
         Assert.That((taken.Succeeded, nested.Succeeded, nested.Revision), Is.EqualTo((true, false, taken.Revision)));
-        Assert.That(Show(((RangeResult)taken.Results[1]).Pairs.Single()), Is.EqualTo("b=2"));
+        Assert.That(Show(((RangeResult)taken.Results[1]).KeyValues.Single()), Is.EqualTo("b=2"));
         Assert.That(
-            (other.Succeeded, Show(((RangeResult)other.Results.Single()).Pairs.Single())),
+            (other.Succeeded, Show(((RangeResult)other.Results.Single()).KeyValues.Single())),
             Is.EqualTo((false, "a=1"))
         );
         Assert.That(
-            (read.Succeeded, Show(((RangeResult)read.Results.Single()).Pairs.Single())),
+            (read.Succeeded, Show(((RangeResult)read.Results.Single()).KeyValues.Single())),
             Is.EqualTo((true, "b=2"))
         );
     }
@@ -124,7 +123,7 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
             await Store.PutAsync(Key("b"), Bytes("1"), lease: 7)
         );
         await RefusedAsync(LoomErrorCode.KeyNotFound, async () =>
-            await Store.PutAsync(new PutOperation(Key("b"), default) { IgnoreValue = true })
+            await Store.PutAsync(new PutOperation(Key("b"), default) { KeepValue = true })
         );
         await RefusedAsync(LoomErrorCode.DuplicateKey, async () =>
             await Store.TransactAsync(
@@ -149,28 +148,31 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
             Throws.InstanceOf<OperationCanceledException>()
         );
 
-        Assert.That((await Store.RangeAsync(all)).Count, Is.EqualTo(1));
+        Assert.That((await Store.RangeAsync(all)).TotalCount, Is.EqualTo(1));
     }
 
     [Test]
     public async Task A_watch_has_each_change_after_its_call_once_and_in_order()
     {
         Revision before = await PutAsync("a", "0");
-        IAsyncEnumerable<WatchBatch> watch = Store.WatchAsync(new WatchQuery(All) { PreviousValues = true });
+        IAsyncEnumerable<WatchBatch> watch = Store.WatchAsync(new WatchQuery(All) { IncludePrevious = true });
         await PutAsync("a", "1");
         TransactionResult both = await Store.CommitAsync(t => t.Delete(Key("a")).Put(Key("b"), Bytes("2")));
 
         List<WatchEvent> events = await FirstAsync(Events(watch), 3);
         List<WatchEvent> deletes = await FirstAsync(
-            Events(Store.WatchAsync(new WatchQuery(All) { From = before, Puts = false })),
+            Events(Store.WatchAsync(new WatchQuery(All) { From = before, IncludePuts = false })),
             1
         );
 
         Assert.That(
-            events.Select(one => $"{one.Kind} {Show(one.Pair)} {Show(one.Previous)}"),
+            events.Select(one => $"{one.Kind} {Show(one.KeyValue)} {Show(one.Previous)}"),
             Is.EqualTo(["Put a=1 a=0", "Delete a= a=1", "Put b=2 none"])
         );
-        Assert.That((deletes[0].Kind, deletes[0].Pair.ModRevision), Is.EqualTo((WatchEventKind.Delete, both.Revision)));
+        Assert.That(
+            (deletes[0].Kind, deletes[0].KeyValue.ModRevision),
+            Is.EqualTo((WatchEventKind.Delete, both.Revision))
+        );
     }
 
     [Test]
@@ -209,9 +211,9 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
         LeaseGrant lease = await Store.Leases.GrantAsync(hour);
         await Store.PutAsync(Key("a"), Bytes("1"), lease.Id);
 
-        LeaseState state = await Store.Leases.TimeToLiveAsync(lease.Id, keys: true);
+        LeaseState state = await Store.Leases.GetAsync(lease.Id, keys: true);
         Assert.That(
-            (lease.TimeToLive, state.Exists, state.Granted, Text(state.Keys.Single())),
+            (lease.TimeToLive, state.Exists, state.TimeToLive, Text(state.Keys.Single())),
             Is.EqualTo((hour, true, hour, Prefix + "a"))
         );
         Assert.That(state.Remaining, Is.GreaterThan(TimeSpan.Zero).And.LessThanOrEqualTo(hour));
@@ -222,7 +224,7 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
         await Store.Leases.RevokeAsync(lease.Id);
 
         Assert.That(await ShowAllAsync(), Is.Empty);
-        Assert.That((await Store.Leases.TimeToLiveAsync(lease.Id)).Exists, Is.False);
+        Assert.That((await Store.Leases.GetAsync(lease.Id)).Exists, Is.False);
         Assert.That((await Store.Leases.KeepAliveAsync(lease.Id)).TimeToLive, Is.EqualTo(TimeSpan.Zero));
         await RefusedAsync(LoomErrorCode.LeaseNotFound, async () => await Store.Leases.RevokeAsync(lease.Id));
     }

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
@@ -29,7 +28,7 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
                 .Select(async _ =>
                 {
                     await Store.UpdateAsync<Order>(Prefix + "order", old => old! with { Total = old.Total + 1 });
-                    await Store.AddAsync(Prefix + "visits", 2);
+                    await Store.IncrementAsync(Prefix + "visits", 2);
                 })
         );
 
@@ -43,7 +42,7 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
     [Test]
     public async Task Callers_of_a_hot_key_each_get_their_own_sum_and_a_put_keeps_its_place_among_them()
     {
-        Task<long>[] Add() => [.. Enumerable.Range(0, 30).Select(_ => Store.AddAsync(Prefix + "n", 1).AsTask())];
+        Task<long>[] Add() => [.. Enumerable.Range(0, 30).Select(_ => Store.IncrementAsync(Prefix + "n", 1).AsTask())];
         Task<long>[] early = Add();
         Task put = Store.PutAsync(Prefix + "n", 1000).AsTask();
         Task<long>[] late = Add();
@@ -57,8 +56,11 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
         Assert.That(await Task.WhenAll(late), Is.EquivalentTo(Enumerable.Range(1001, 30)));
         Assert.That(await Task.WhenAll(updates), Is.EqualTo(Enumerable.Range(1, 30)));
         await Store.PutAsync(Prefix + "text", "a");
-        await RefusedAsync(LoomErrorCode.UnreadableRecord, async () => await Store.AddAsync(Prefix + "text", 1));
-        Assert.That(async () => await Store.AddAsync(Prefix + "n", long.MaxValue), Throws.TypeOf<OverflowException>());
+        await RefusedAsync(LoomErrorCode.UnreadableRecord, async () => await Store.IncrementAsync(Prefix + "text", 1));
+        Assert.That(
+            async () => await Store.IncrementAsync(Prefix + "n", long.MaxValue),
+            Throws.TypeOf<OverflowException>()
+        );
     }
 
     [Test]
@@ -74,7 +76,7 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
 
         Assert.That(await orders.PutIfUnchangedAsync(1, new Order("dan", 0), first), Is.Null);
         Assert.That(await byCustomer.EqualTo("ann").CountAsync(), Is.Zero);
-        Assert.That((await byCustomer.EqualTo("cay").FirstAsync())!.Key, Is.EqualTo(1));
+        Assert.That((await byCustomer.EqualTo("cay").FirstOrDefaultAsync())!.Key, Is.EqualTo(1));
         Assert.That(await orders.All().SumAsync(order => order.Total), Is.EqualTo(7));
         Assert.That(await orders.GetAsync(2), Is.EqualTo(new Order("bob", 4)));
         Assert.That(
@@ -123,7 +125,7 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
     {
         LoomLock door = new(Store, Prefix + "door", new LoomLockOptions { TimeToLive = TimeSpan.FromHours(1) });
         await using LockHandle first = await door.AcquireAsync();
-        await first.Store.PutAsync(Prefix + "by", "first");
+        await first.Fenced.PutAsync(Prefix + "by", "first");
         Assert.That(await door.TryAcquireAsync(TimeSpan.Zero), Is.Null);
         Task<LockHandle> waiting = door.AcquireAsync().AsTask();
 
@@ -131,11 +133,11 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
 
         await using LockHandle second = await waiting.WaitAsync(Wait.Timeout);
         await Assert.ThatAsync(
-            async () => await first.Store.PutAsync(Prefix + "by", "late"),
+            async () => await first.Fenced.PutAsync(Prefix + "by", "late"),
             Throws.InstanceOf<FenceLostException>()
         );
-        await Wait.UntilAsync(() => first.Lost.IsCancellationRequested);
-        Assert.That(second.Token, Is.GreaterThan(first.Token));
+        await Wait.UntilAsync(() => first.LostToken.IsCancellationRequested);
+        Assert.That(second.FencingToken, Is.GreaterThan(first.FencingToken));
         Assert.That(await Store.GetAsync<string>(Prefix + "by"), Is.EqualTo("first"));
     }
 

@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.Client.Tests.Contract;
 
 /// <summary>Goal: the typed writes of one key apply in the order of their calls. Method: start all, and then await them.</summary>
@@ -14,7 +12,7 @@ internal sealed class OrderContractTests(StoreKind kind) : ContractFixture(kind)
             Store.PutAsync(Prefix + "a", "0", Hour).AsTask(),
             Store.UpdateAsync<string>(Prefix + "a", _ => "1").AsTask(),
             Store.PutAsync(Prefix + "a", "2").AsTask(),
-            Store.AddAsync(Prefix + "n", 1).AsTask(),
+            Store.IncrementAsync(Prefix + "n", 1).AsTask(),
             Store.DeleteAsync(Prefix + "n").AsTask()
         );
 
@@ -29,7 +27,7 @@ internal sealed class OrderContractTests(StoreKind kind) : ContractFixture(kind)
         FencedStore fenced = new(Store, new FencingToken((await Store.GetInfoAsync()).Epoch, claimed, Key("claim")));
 
         await Task.WhenAll(
-            adds ? fenced.AddAsync(Prefix + "n", 1).AsTask() : fenced.PutAsync(Prefix + "n", 1).AsTask(),
+            adds ? fenced.IncrementAsync(Prefix + "n", 1).AsTask() : fenced.PutAsync(Prefix + "n", 1).AsTask(),
             Store.PutAsync(Prefix + "n", 5).AsTask()
         );
 

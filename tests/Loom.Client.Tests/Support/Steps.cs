@@ -1,5 +1,4 @@
 using System.Text;
-using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework.Constraints;
 

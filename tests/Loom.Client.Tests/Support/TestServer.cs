@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text;
-using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.Repository.Tests.Docs;

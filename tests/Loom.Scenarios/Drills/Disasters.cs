@@ -126,7 +126,7 @@ internal sealed class Disasters(Site site, int seed)
 
     private async Task<long> ObserverRevisionAsync()
     {
-        await using Store.LoomClient client = new(new() { Endpoints = [site.ObserverUrl], FollowMembers = false });
+        await using LoomClient client = new(new() { Endpoints = [site.ObserverUrl], FollowMembers = false });
         return (await client.ReadBarrierAsync()).Number;
     }
 

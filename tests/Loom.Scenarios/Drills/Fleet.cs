@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -147,7 +146,7 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
     private static string Text(KeyValue pair) => Encoding.ASCII.GetString(pair.Key.Span);
 
     private static async Task<Dictionary<string, KeyValue>> ReadAsync(LoomClient client) =>
-        (await client.RangeAsync(new RangeQuery(All))).Pairs.ToDictionary(Text);
+        (await client.RangeAsync(new RangeQuery(All))).KeyValues.ToDictionary(Text);
 
     private static string[] Differences(
         Dictionary<string, KeyValue> stored,
@@ -200,15 +199,15 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
         ConcurrentDictionary<string, long> mirror = mirrors[client];
         RangeResult first = await clients[client].RangeAsync(new RangeQuery(All), stop.Token);
         mirror.Clear();
-        first.Pairs.ToList().ForEach(pair => mirror[Text(pair)] = pair.ModRevision.Number);
+        first.KeyValues.ToList().ForEach(pair => mirror[Text(pair)] = pair.ModRevision.Number);
         await foreach (WatchBatch batch in clients[client].WatchAsync(All, first.Revision.Next, stop.Token))
         {
             foreach (WatchEvent change in batch.Events)
             {
-                _ = mirror.TryRemove(Text(change.Pair), out _);
+                _ = mirror.TryRemove(Text(change.KeyValue), out _);
                 _ =
                     change.Kind == WatchEventKind.Delete
-                    || mirror.TryAdd(Text(change.Pair), change.Pair.ModRevision.Number);
+                    || mirror.TryAdd(Text(change.KeyValue), change.KeyValue.ModRevision.Number);
             }
         }
     }

@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Loom.Scenarios.S3;
-using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text;
 using Loom.Scenarios.Processes;
-using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Scenarios.Histories.Site;
@@ -42,11 +41,11 @@ public sealed class FollowingTests
         foreach ((ILoomStore store, LockHandle held, Task<Watched> watch) in fleet.Zip(locks, watches))
         {
             await EndsAsync(watch, "was restored or recovered");
-            await Wait.UntilAsync(() => held.Lost.IsCancellationRequested);
+            await Wait.UntilAsync(() => held.LostToken.IsCancellationRequested);
             Assert.That(held.LostReason, Does.Contain("was restored or recovered"));
             Assert.That(await KeysAsync(store, held.Name), Has.Length.EqualTo(1), "the backup has the claim");
             await Assert.ThatAsync(
-                async () => await held.Store.PutAsync("k/fenced", "1"),
+                async () => await held.Fenced.PutAsync("k/fenced", "1"),
                 Throws.InstanceOf<FenceLostException>()
             );
             await held.DisposeAsync();
@@ -54,7 +53,7 @@ public sealed class FollowingTests
                 .AcquireAsync()
                 .AsTask()
                 .WaitAsync(Wait.Timeout);
-            Assert.That(next.Token, Is.GreaterThan(held.Token));
+            Assert.That(next.FencingToken, Is.GreaterThan(held.FencingToken));
             Assert.That(await KeysAsync(store, "k/"), Is.EqualTo(["k/kept"]));
         }
 
@@ -199,7 +198,7 @@ public sealed class FollowingTests
         Task committing = fleet[0]
             .CommitAsync(async t =>
             {
-                int keys = (await fleet[0].RangeAsync(KeyRange.Prefix("k/lost"))).Pairs.Count;
+                int keys = (await fleet[0].RangeAsync(KeyRange.Prefix("k/lost"))).KeyValues.Count;
                 hasRead.TrySetResult();
                 await mayCommit.Task;
                 t.Put("count", keys);
@@ -381,7 +380,7 @@ public sealed class FollowingTests
         {
             await foreach (WatchBatch batch in store.WatchAsync(KeyRange.All, from))
             {
-                keys.AddRange(batch.Events.Select(change => Encoding.UTF8.GetString(change.Pair.Key.Span)));
+                keys.AddRange(batch.Events.Select(change => Encoding.UTF8.GetString(change.KeyValue.Key.Span)));
             }
         }
         catch (LoomException end)

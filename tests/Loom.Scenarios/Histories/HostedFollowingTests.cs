@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Grpc.Net.Client;
 using Loom.Scenarios.Processes;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -160,10 +159,10 @@ public sealed class HostedFollowingTests
     {
         public async Task RunAsync(LockHandle lead, CancellationToken cancellationToken)
         {
-            runs.Enqueue($"leads in {lead.Token.Epoch}");
+            runs.Enqueue($"leads in {lead.FencingToken.Epoch}");
             await Task.Delay(Timeout.Infinite, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            runs.Enqueue($"lead of {lead.Token.Epoch} ended");
+            runs.Enqueue($"lead of {lead.FencingToken.Epoch} ended");
         }
     }
 

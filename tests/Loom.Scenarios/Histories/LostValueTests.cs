@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Loom.Scenarios.Processes;
-using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Scenarios.Histories.Site;
@@ -38,7 +37,7 @@ public sealed class LostValueTests
         Revision mended = await People(store).PutAsync(1, new Person("new"));
         Assert.That(await People(store).GetAsync(1), Is.EqualTo(new Person("new")));
         await using IAsyncEnumerator<WatchBatch> watch = store
-            .WatchAsync(new WatchQuery(KeyRange.Prefix("people/")) { From = mended, PreviousValues = true })
+            .WatchAsync(new WatchQuery(KeyRange.Prefix("people/")) { From = mended, IncludePrevious = true })
             .GetAsyncEnumerator();
         Assert.That(await watch.MoveNextAsync());
 

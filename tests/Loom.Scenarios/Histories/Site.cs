@@ -1,5 +1,4 @@
 using Loom.Scenarios.Processes;
-using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.Scenarios.Histories;
@@ -50,7 +49,7 @@ internal sealed class Site(ProcessCluster cluster) : IAsyncDisposable
     /// <summary>The keys that a linearizable read finds, in their order.</summary>
     public static async Task<string[]> KeysAsync(ILoomStore store, string prefix) =>
         [
-            .. (await UntilServedAsync(() => store.RangeAsync(KeyRange.Prefix(prefix)))).Pairs.Select(pair =>
+            .. (await UntilServedAsync(() => store.RangeAsync(KeyRange.Prefix(prefix)))).KeyValues.Select(pair =>
                 System.Text.Encoding.UTF8.GetString(pair.Key.Span)
             ),
         ];

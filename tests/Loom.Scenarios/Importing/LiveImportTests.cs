@@ -7,6 +7,7 @@ using Loom.Scenarios.Processes;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
+using Permission = Loom.Client.Protos.Etcd.Permission;
 
 namespace Loom.Scenarios.Importing;
 

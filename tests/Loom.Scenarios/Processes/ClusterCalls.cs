@@ -4,6 +4,7 @@ using Loom.Client.Protos.Admin;
 using Loom.Client.Protos.Etcd;
 using Loom.Store.Inspection;
 using Loom.TestSupport;
+using Permission = Loom.Client.Protos.Etcd.Permission;
 
 namespace Loom.Scenarios.Processes;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Loom.Raft;
 using Loom.Scenarios.Transactions;
-using Loom.Store;
 
 namespace Loom.Scenarios.Processes;
 
@@ -88,9 +87,9 @@ internal static class HolderProgram
             try
             {
                 await using LockHandle hold = await scenario.AcquireAsync(stop);
-                await Console.Out.WriteLineAsync($"held {hold.Token}");
+                await Console.Out.WriteLineAsync($"held {hold.FencingToken}");
                 await WriteAsync(store, hold, name, isFenced, stop);
-                await Console.Out.WriteLineAsync($"lost {hold.Token}: {hold.LostReason}");
+                await Console.Out.WriteLineAsync($"lost {hold.FencingToken}: {hold.LostReason}");
             }
             catch (FenceLostException exception)
             {
@@ -118,10 +117,10 @@ internal static class HolderProgram
         {
             // One write more than it believes to be allowed to: what a stop between the look and the write comes to,
             // which nobody outside can time.
-            believes = !hold.Lost.IsCancellationRequested;
+            believes = !hold.LostToken.IsCancellationRequested;
             await Task.Delay(20, CancellationToken.None);
             byte[] value = Encoding.UTF8.GetBytes(
-                string.Create(CultureInfo.InvariantCulture, $"{hold.Token.Revision} {name} {i}")
+                string.Create(CultureInfo.InvariantCulture, $"{hold.FencingToken.Revision} {name} {i}")
             );
             while (!await TryWriteAsync(store, hold, key, value, isFenced, stop) && !stop.IsCancellationRequested)
             {
@@ -142,7 +141,7 @@ internal static class HolderProgram
         try
         {
             _ = isFenced
-                ? await hold.Store.PutAsync(key, value, cancellationToken: stop)
+                ? await hold.Fenced.PutAsync(key, value, cancellationToken: stop)
                 : await store.PutAsync(key, value, cancellationToken: stop);
             return true;
         }

@@ -11,7 +11,6 @@ using Google.Protobuf;
 using Loom.Client.Protos.Etcd;
 using Loom.S3;
 using Loom.Scenarios.Processes;
-using Loom.Store;
 using Loom.Store.Backups;
 using Loom.TestSupport;
 using NUnit.Framework;

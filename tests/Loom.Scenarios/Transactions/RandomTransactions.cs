@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Loom.Store;
 
 namespace Loom.Scenarios.Transactions;
 
@@ -76,7 +75,7 @@ internal sealed class RandomTransactions
         }
     }
 
-    private async Task<TransactionRecord> RunAsync(TransactionBuilder t, TransactionRecord plan)
+    private async Task<TransactionRecord> RunAsync(LoomTransaction t, TransactionRecord plan)
     {
         List<Step> done = [];
         foreach (Step step in plan.Steps)
@@ -121,7 +120,7 @@ internal sealed class RandomTransactions
         );
 
     /// <summary>The seeded fault. Of a range it protects the records that it has found, and not the gaps between them.</summary>
-    private async Task<string[]> ReadUnprotectedAsync(TransactionBuilder t, Step step)
+    private async Task<string[]> ReadUnprotectedAsync(LoomTransaction t, Step step)
     {
         Task<string[]> outside;
         using (ExecutionContext.SuppressFlow())
@@ -145,7 +144,7 @@ internal sealed class RandomTransactions
         return [.. again];
     }
 
-    private async Task<string[]> ReadAsync(TransactionBuilder? t, Step step)
+    private async Task<string[]> ReadAsync(LoomTransaction? t, Step step)
     {
         if (step.Kind == StepKind.Get)
         {
@@ -162,7 +161,7 @@ internal sealed class RandomTransactions
         }
 
         LoomPage<int, Row> page = await (
-            step.Kind == StepKind.Last ? query.Descending().PageAsync(1) : query.PageAsync(Keys)
+            step.Kind == StepKind.Last ? query.Descending().ToPageAsync(1) : query.ToPageAsync(Keys)
         );
         return [.. page.Records.Select(record => $"{record.Key}={record.Value.Stamp}")];
     }

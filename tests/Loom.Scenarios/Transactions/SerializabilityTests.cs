@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Loom.Scenarios.Processes;
-using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -103,7 +102,7 @@ public sealed class SerializabilityTests
     {
         try
         {
-            IReadOnlyList<KeyValue> log = observer.Range(new RangeQuery(KeyRange.Prefix($"{map}/log/"))).Pairs;
+            IReadOnlyList<KeyValue> log = observer.Range(new RangeQuery(KeyRange.Prefix($"{map}/log/"))).KeyValues;
             Assert.That(log.Select(pair => pair.Version), Is.All.EqualTo(1), "no transaction is applied twice");
             return
             [
@@ -115,7 +114,7 @@ public sealed class SerializabilityTests
                 ),
             ];
         }
-        catch (LoomException exception) when (exception.Code == LoomErrorCode.StateAwaited)
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.NotInitialized)
         {
             return [];
         }
@@ -141,12 +140,12 @@ public sealed class SerializabilityTests
         SerialChecker checker = new(history.Values);
         LoomMap<int, Row> rows = new(observer, map);
         LoomIndex<int, int, Row> byGroup = rows.AddIndex("group", row => row.Group);
-        LoomPage<int, Row> stored = await rows.All().At(end).PageAsync(100);
+        LoomPage<int, Row> stored = await rows.All().AtRevision(end).ToPageAsync(100);
         Assert.That(
             stored.Records.ToDictionary(record => record.Key, record => record.Value),
             Is.EqualTo(checker.Rows)
         );
-        Assert.That(await byGroup.All().At(end).CountAsync(), Is.EqualTo(checker.Rows.Count));
+        Assert.That(await byGroup.All().AtRevision(end).CountAsync(), Is.EqualTo(checker.Rows.Count));
         TestContext.Out.WriteLine(
             $"{history.Count} transactions, {history.Values.Count(one => !one.Writes)} only read"
         );

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Loom.Scenarios.Processes;
-using Loom.Store;
 
 namespace Loom.Scenarios.Transactions;
 

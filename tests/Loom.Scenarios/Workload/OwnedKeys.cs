@@ -5,6 +5,7 @@ using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;
 using NUnit.Framework;
+using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
 
 namespace Loom.Scenarios.Workload;
 
@@ -54,7 +55,7 @@ internal sealed class OwnedKeys(MemberProcess node)
         )
         {
             string name = Name(writer, key);
-            KeyValue? found = await ReadAsync(name, 0);
+            EtcdKeyValue? found = await ReadAsync(name, 0);
             Put? was = newest.GetValueOrDefault(name),
                 may = unknown[writer] is { } put && put.Key == name ? put : null;
             if (may is not null && found?.Value.ToStringUtf8() == may.Value)
@@ -139,7 +140,7 @@ internal sealed class OwnedKeys(MemberProcess node)
         }
     }
 
-    private async Task<KeyValue?> ReadAsync(string key, long revision) =>
+    private async Task<EtcdKeyValue?> ReadAsync(string key, long revision) =>
         (
             await node.Kv()
                 .RangeAsync(
@@ -148,7 +149,7 @@ internal sealed class OwnedKeys(MemberProcess node)
                 )
         ).Kvs.FirstOrDefault();
 
-    private static Put? Found(string key, KeyValue? pair) =>
+    private static Put? Found(string key, EtcdKeyValue? pair) =>
         pair is null ? null : new Put(key, pair.Value.ToStringUtf8(), pair.Version, pair.ModRevision);
 
     private static string Name(int writer, int key) => string.Create(CultureInfo.InvariantCulture, $"w{writer}-{key}");

@@ -6,6 +6,8 @@ using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Processes;
 using Loom.Simulation.History;
 using Loom.TestSupport;
+using Compare = Loom.Client.Protos.Etcd.Compare;
+using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
 
 namespace Loom.Scenarios.Workload;
 
@@ -68,7 +70,7 @@ internal sealed class ScenarioWorkload(ProcessCluster cluster, int seed) : IDisp
     public static int KeyNumber(ByteString key) =>
         int.Parse(key.ToStringUtf8().AsSpan(1), CultureInfo.InvariantCulture);
 
-    public static int Value(KeyValue pair) => int.Parse(pair.Value.ToStringUtf8(), CultureInfo.InvariantCulture);
+    public static int Value(EtcdKeyValue pair) => int.Parse(pair.Value.ToStringUtf8(), CultureInfo.InvariantCulture);
 
     private async Task ClientAsync(int client, int member, MemberProcess node, CancellationToken token)
     {
@@ -252,7 +254,7 @@ internal sealed class ScenarioWorkload(ProcessCluster cluster, int seed) : IDisp
         for (int i = 0; i < operation.Wanted.Count; i++)
         {
             int key = operation.Wanted[i];
-            KeyValue? pair = response.Responses[i].ResponseRange.Kvs.FirstOrDefault();
+            EtcdKeyValue? pair = response.Responses[i].ResponseRange.Kvs.FirstOrDefault();
             operation.Reads.Add(
                 pair is null
                     ? new(key, 0, 0, 0, 0)

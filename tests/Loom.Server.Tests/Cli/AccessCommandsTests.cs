@@ -2,7 +2,6 @@ using System.Text;
 using Loom.Raft;
 using Loom.Server.Cli;
 using Loom.Server.Errors;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,4 +1,3 @@
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

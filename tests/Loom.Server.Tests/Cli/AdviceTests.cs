@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -19,7 +18,7 @@ internal sealed class AdviceTests
     public async Task StartAsync()
     {
         Interop.Require("etcdctl");
-        node = await TestNode.StartAsync(options: new Loom.Store.LoomOptions { PasswordCost = 4 });
+        node = await TestNode.StartAsync(options: new Loom.LoomOptions { PasswordCost = 4 });
         await node.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
     }
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using Loom.Raft;
 using Loom.Server.Cli;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

@@ -2,7 +2,6 @@ using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
@@ -230,7 +229,7 @@ internal sealed class LockCommandTests : WithNode
         );
         Assert.That(
             list.Output,
-            Does.Match($"^team/deploy\t{holder.Lease:x16}\t{holder.Token.Revision.Number}\t\\d+\t1\n$")
+            Does.Match($"^team/deploy\t{holder.Lease:x16}\t{holder.FencingToken.Revision.Number}\t\\d+\t1\n$")
         );
         await stop.CancelAsync();
         await waiter.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

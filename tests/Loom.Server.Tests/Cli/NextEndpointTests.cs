@@ -2,7 +2,6 @@ using Loom.Raft;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -72,7 +71,7 @@ internal sealed class NextEndpointTests
         // Only the second has the key.
         Task<int> CountAsync(string key) =>
             client.ReadAsync(async store =>
-                (await store.RangeAsync(new(KeyRange.Prefix(key)), ReadConsistency.Linearizable)).Count > 0
+                (await store.RangeAsync(new(KeyRange.Prefix(key)), ReadConsistency.Linearizable)).TotalCount > 0
                     ? 1
                     : throw new LoomException(LoomErrorCode.Corruption, "The record is damaged.")
             );

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Loom.Platform;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

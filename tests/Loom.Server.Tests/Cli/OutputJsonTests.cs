@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Tests.Cli;
 

@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Protos.Etcd;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

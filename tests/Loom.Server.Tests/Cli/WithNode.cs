@@ -1,6 +1,5 @@
 using System.Text;
 using Loom.Client.Protos.Etcd;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -5,7 +5,6 @@ using System.Reflection.PortableExecutable;
 using System.Text.RegularExpressions;
 using Loom.Raft;
 using Loom.Server.Configuration;
-using Loom.Store;
 
 namespace Loom.Server.Tests.Configuration;
 

@@ -1,7 +1,6 @@
 using Loom.Platform;
 using Loom.Raft;
 using Loom.Server.Configuration;
-using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Tests.Configuration;

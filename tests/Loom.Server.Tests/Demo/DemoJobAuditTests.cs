@@ -1,6 +1,5 @@
 using System.Text;
 using Loom.Server.Demo;
-using Loom.Store;
 using Loom.Store.Jobs;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;

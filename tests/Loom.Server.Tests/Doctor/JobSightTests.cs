@@ -1,6 +1,5 @@
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
-using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Doctor;

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Loom.Client.Calls;
 using Loom.Client.Options;
 using Loom.Platform;
-using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Doctor;

@@ -4,7 +4,6 @@ using Loom.Client.Protos.Etcd;
 using Loom.Raft;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;

@@ -1,5 +1,4 @@
 using Loom.Server.Hosting;
-using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;

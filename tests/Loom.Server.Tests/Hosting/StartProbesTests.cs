@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

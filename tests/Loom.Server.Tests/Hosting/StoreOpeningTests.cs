@@ -2,7 +2,6 @@ using Loom.AspNetCore.Etcd;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.Server.Tests.Configuration;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 

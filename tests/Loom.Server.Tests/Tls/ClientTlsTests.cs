@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using Loom.Server.Certificates;
 using Loom.Server.Errors;
 using Loom.Server.Hosting;
-using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Loom.Platform.Tls;
 using Loom.Server.Certificates;
-using Loom.Store;
 using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Tls;

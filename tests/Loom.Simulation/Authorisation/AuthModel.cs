@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Globalization;
 using Loom.Raft;
 using Loom.Simulation.Engine;
-using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Model;
@@ -256,10 +255,10 @@ internal sealed class AuthModel : IDisposable
         operation switch
         {
             PutOperation put => May(user, KeyRange.Single(put.Key), writes: true)
-                && (!put.PreviousValue || May(user, KeyRange.Single(put.Key), writes: false))
+                && (!put.IncludePrevious || May(user, KeyRange.Single(put.Key), writes: false))
                 && (put.Lease == 0 || MayUse(user, put.Lease)),
             DeleteOperation delete => May(user, delete.Range, writes: true)
-                && (!delete.PreviousValues || May(user, delete.Range, writes: false)),
+                && (!delete.IncludePrevious || May(user, delete.Range, writes: false)),
             RangeOperation range => May(user, range.Query.Range, writes: false),
             NestedOperation nested => nested.Transaction.Compares.All(compare =>
                 May(user, compare.Range, writes: false)
@@ -305,7 +304,7 @@ internal sealed class AuthModel : IDisposable
         return random.Below(100) switch
         {
             < 15 => new PutCommand(Put()) { Caller = caller },
-            < 25 => new DeleteCommand(new DeleteOperation(Range()) { PreviousValues = random.Chance(0.5) })
+            < 25 => new DeleteCommand(new DeleteOperation(Range()) { IncludePrevious = random.Chance(0.5) })
             {
                 Caller = caller,
             },
@@ -354,7 +353,7 @@ internal sealed class AuthModel : IDisposable
     private PutOperation Put() =>
         new(Key(), "v"u8.ToArray())
         {
-            PreviousValue = random.Below(4) == 0,
+            IncludePrevious = random.Below(4) == 0,
             Lease = random.Below(3) == 0 ? 1 + random.Below(3) : 0,
         };
 
@@ -366,7 +365,7 @@ internal sealed class AuthModel : IDisposable
                     new Compare(
                         Range(),
                         CompareTarget.Version,
-                        random.Chance(0.5) ? CompareResult.Greater : CompareResult.Equal
+                        random.Chance(0.5) ? CompareOperator.Greater : CompareOperator.Equal
                     ),
                 ]
                 : [],
@@ -383,7 +382,7 @@ internal sealed class AuthModel : IDisposable
                 random.Below(depth > 0 ? 8 : 6) switch
                 {
                     0 or 1 => new RangeOperation(new RangeQuery(Range())),
-                    2 => new DeleteOperation(Range()) { PreviousValues = random.Chance(0.5) },
+                    2 => new DeleteOperation(Range()) { IncludePrevious = random.Chance(0.5) },
                     6 or 7 => new NestedOperation(Transaction(depth - 1)),
                     _ => Put(),
                 }

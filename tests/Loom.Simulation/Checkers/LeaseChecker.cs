@@ -1,7 +1,6 @@
 using Loom.Raft;
 using Loom.Simulation.Engine;
 using Loom.Simulation.Observers;
-using Loom.Store;
 using Loom.Store.Commands;
 
 namespace Loom.Simulation.Checkers;

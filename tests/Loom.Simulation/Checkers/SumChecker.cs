@@ -1,7 +1,6 @@
 using Loom.Raft;
 using Loom.Raft.Proposals;
 using Loom.Simulation.Engine;
-using Loom.Store;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 

@@ -2,7 +2,6 @@ using System.Text;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
-using Loom.Store;
 
 namespace Loom.Simulation.Checkers;
 
@@ -24,7 +23,9 @@ internal sealed class WatchChecker
     public void Delivered(int member, int follower, WatchBatch batch)
     {
         long last = Through(member, follower);
-        foreach (IGrouping<long, WatchEvent> revision in batch.Events.GroupBy(change => change.Pair.ModRevision.Number))
+        foreach (
+            IGrouping<long, WatchEvent> revision in batch.Events.GroupBy(change => change.KeyValue.ModRevision.Number)
+        )
         {
             if (revision.Key != last + 1)
             {
@@ -98,7 +99,7 @@ internal sealed class WatchChecker
     }
 
     private static string Text(WatchEvent change) =>
-        $"{Encoding.ASCII.GetString(change.Pair.Key.Span)}={(change.Kind == WatchEventKind.Put && !change.Pair.Value.IsEmpty ? Workload.ValueOf(change.Pair.Value.Span) : 0)}";
+        $"{Encoding.ASCII.GetString(change.KeyValue.Key.Span)}={(change.Kind == WatchEventKind.Put && !change.KeyValue.Value.IsEmpty ? Workload.ValueOf(change.KeyValue.Value.Span) : 0)}";
 
     private static string Sorted(IEnumerable<string> words) => string.Join(' ', words.Order(StringComparer.Ordinal));
 }

@@ -1,6 +1,5 @@
 using Loom.Raft.Proposals;
 using Loom.Simulation.Engine;
-using Loom.Store;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 

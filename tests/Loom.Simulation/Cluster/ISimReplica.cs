@@ -1,7 +1,6 @@
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
-using Loom.Store;
 
 namespace Loom.Simulation.Cluster;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Loom.Raft.Proposals;
 using Loom.Simulation.Engine;
-using Loom.Store;
 using Loom.Store.Commands;
 
 namespace Loom.Simulation.Cluster;

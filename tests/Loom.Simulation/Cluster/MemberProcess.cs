@@ -314,7 +314,7 @@ internal sealed class MemberProcess
             );
             if (Core.Role == RaftRole.Leader)
             {
-                cluster.Nemesis.LeaderSeen(member, Core.Term);
+                cluster.Nemesis.ElectionLeader(member, Core.Term);
             }
         }
 

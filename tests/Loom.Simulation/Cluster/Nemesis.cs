@@ -332,7 +332,7 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         cluster.Members.Any(m => m.IsLeader && m.Process.Core.Term < cluster.Checker.HighestTerm);
 
     /// <summary>Somebody has just begun to lead.</summary>
-    public void LeaderSeen(SimMember leader, long term)
+    public void ElectionLeader(SimMember leader, long term)
     {
         ProbeOldLeaders(leader);
         if (stopped || !random.Chance(cluster.Swarm.HuntLeaders))

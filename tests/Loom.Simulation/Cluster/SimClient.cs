@@ -3,7 +3,6 @@ using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
-using Loom.Store;
 using Loom.Store.Reads;
 
 namespace Loom.Simulation.Cluster;
@@ -196,7 +195,7 @@ internal sealed class SimClient
         {
             return TryRead(member, operation);
         }
-        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.StateAwaited)
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.NotInitialized)
         {
             return false;
         }

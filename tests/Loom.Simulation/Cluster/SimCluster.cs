@@ -121,8 +121,8 @@ internal sealed class SimCluster
 
     public Coverage Coverage { get; } = new();
 
-    public bool MayMeetDamage(Loom.Store.LoomException error) =>
-        Swarm.DamageRecordsEvery > 0 && error.Code == Loom.Store.LoomErrorCode.Corruption;
+    public bool MayMeetDamage(Loom.LoomException error) =>
+        Swarm.DamageRecordsEvery > 0 && error.Code == Loom.LoomErrorCode.Corruption;
 
     /// <summary>Small segments, so that their ends, recycling and restatements (L2, L6) are met often.</summary>
     public DurableLogOptions LogOptions =>

@@ -1,6 +1,5 @@
 using Loom.Simulation.Checkers;
 using Loom.Simulation.Engine;
-using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Watch;
 

@@ -1,7 +1,6 @@
 using Loom.Raft;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.Engine;
-using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;

@@ -10,7 +10,6 @@ using Loom.Raft.Transport;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.Disk;
 using Loom.Simulation.Engine;
-using Loom.Store;
 
 namespace Loom.Simulation.Cluster;
 

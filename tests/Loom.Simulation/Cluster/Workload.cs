@@ -5,7 +5,6 @@ using Loom.Raft;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
-using Loom.Store;
 using Loom.Store.Commands;
 
 namespace Loom.Simulation.Cluster;
@@ -79,7 +78,7 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
                 (operation.Revision, operation.Succeeded, operation.Changed) = (
                     delete.Revision.Number,
                     true,
-                    delete.Deleted > 0
+                    delete.DeletedCount > 0
                 );
                 Observe(operation, operation.Effects[0].Key, delete.Previous.Count > 0 ? delete.Previous[0] : null);
                 break;
@@ -94,7 +93,7 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
                             operation.Succeeded || operation.Conditions.Count == 0
                                 ? operation.Effects[0].Key
                                 : operation.Conditions[0].Key;
-                        Observe(operation, key, range.Pairs.Count > 0 ? range.Pairs[0] : null);
+                        Observe(operation, key, range.KeyValues.Count > 0 ? range.KeyValues[0] : null);
                     }
                 }
 
@@ -130,16 +129,18 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
         foreach (int key in operation.Wanted)
         {
             KeyValue? pair =
-                next < result.Pairs.Count && KeyOf(result.Pairs[next].Key.Span) == key ? result.Pairs[next++] : null;
+                next < result.KeyValues.Count && KeyOf(result.KeyValues[next].Key.Span) == key
+                    ? result.KeyValues[next++]
+                    : null;
             Observe(operation, key, pair);
             See(key, operation.Reads[^1].Value);
         }
 
-        if (next != result.Pairs.Count)
+        if (next != result.KeyValues.Count)
         {
             throw new SimulationFailure(
                 "answer",
-                $"a range answered {result.Pairs.Count} pairs, {next} of them in the order of keys: {operation}"
+                $"a range answered {result.KeyValues.Count} pairs, {next} of them in the order of keys: {operation}"
             );
         }
     }
@@ -168,19 +169,21 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
         if (operation.Conditions.Count == 0 && operation.Effects is [Effect only])
         {
             return only.Value == 0
-                ? new DeleteCommand(new DeleteOperation(KeyRange.Single(KeyBytes(only.Key))) { PreviousValues = true })
-                : new PutCommand(new PutOperation(KeyBytes(only.Key), ValueBytes(only.Value)) { PreviousValue = true });
+                ? new DeleteCommand(new DeleteOperation(KeyRange.Single(KeyBytes(only.Key))) { IncludePrevious = true })
+                : new PutCommand(
+                    new PutOperation(KeyBytes(only.Key), ValueBytes(only.Value)) { IncludePrevious = true }
+                );
         }
 
         List<Compare> compares =
         [
             .. operation.Conditions.Select(c =>
                 c.Value == 0
-                    ? new Compare(KeyRange.Single(KeyBytes(c.Key)), CompareTarget.Create, CompareResult.Equal)
+                    ? new Compare(KeyRange.Single(KeyBytes(c.Key)), CompareTarget.Create, CompareOperator.Equal)
                     : new Compare(
                         KeyRange.Single(KeyBytes(c.Key)),
                         CompareTarget.Value,
-                        CompareResult.Equal,
+                        CompareOperator.Equal,
                         0,
                         ValueBytes(c.Value)
                     )

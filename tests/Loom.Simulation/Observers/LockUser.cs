@@ -2,7 +2,6 @@ using System.Text;
 using Loom.Raft;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
-using Loom.Store;
 using Loom.Store.Commands;
 using Loom.Store.Locks;
 
@@ -48,7 +47,7 @@ internal sealed class LockUser(SimCluster cluster, SimRandom random, int number)
 
     private void Wait(long claim)
     {
-        IReadOnlyList<KeyValue> queue = observer.IsUp && !cluster.Network.Calm ? observer.Range(Claims).Pairs : [];
+        IReadOnlyList<KeyValue> queue = observer.IsUp && !cluster.Network.Calm ? observer.Range(Claims).KeyValues : [];
         if (!queue.Any(pair => pair.CreateRevision.Number == claim))
         {
             Start();

@@ -2,7 +2,6 @@ using Loom.Raft.Replica;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
-using Loom.Store;
 
 namespace Loom.Simulation.Observers;
 
@@ -106,7 +105,7 @@ internal sealed class ObserverFleet(SimCluster cluster, SimRandom random)
             RangeResult found = observer.Range(all);
             if (
                 found.Revision != expected.Revision
-                || !found.Pairs.Select(Text).SequenceEqual(expected.Pairs.Select(Text))
+                || !found.KeyValues.Select(Text).SequenceEqual(expected.KeyValues.Select(Text))
             )
             {
                 throw new SimulationFailure("state", $"n{observer.Number} holds other keys than n{witness.Number}");

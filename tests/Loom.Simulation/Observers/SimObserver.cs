@@ -5,7 +5,6 @@ using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
-using Loom.Store;
 using Ticket = Loom.Simulation.Cluster.SimMember.Ticket;
 
 namespace Loom.Simulation.Observers;

@@ -146,21 +146,21 @@ internal sealed class ConcurrencyTests
             throw new InvalidOperationException($"a read of the newest revision was refused: {refusal}");
         }
 
-        if (all!.Pairs.Count == 0)
+        if (all!.KeyValues.Count == 0)
         {
             return;
         }
 
-        int round = BitConverter.ToInt32(all.Pairs[0].Value.Span);
+        int round = BitConverter.ToInt32(all.KeyValues[0].Value.Span);
         string expected = string.Join(
             ",",
             Enumerable.Range(0, Keys).Where(key => !Skips(round, key)).Select(key => $"{key}:{round}")
         );
         string actual = string.Join(
             ",",
-            all.Pairs.Select(pair => $"{pair.Key.Span[0]}:{BitConverter.ToInt32(pair.Value.Span)}")
+            all.KeyValues.Select(pair => $"{pair.Key.Span[0]}:{BitConverter.ToInt32(pair.Value.Span)}")
         );
-        if (expected != actual || all.Pairs.Any(pair => pair.ModRevision != all.Revision))
+        if (expected != actual || all.KeyValues.Any(pair => pair.ModRevision != all.Revision))
         {
             throw new InvalidOperationException($"torn at {all.Revision}: {actual} instead of {expected}");
         }

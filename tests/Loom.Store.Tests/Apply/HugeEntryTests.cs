@@ -45,7 +45,7 @@ internal sealed class HugeEntryTests
                         new RangeQuery(KeyRange.Prefix("k"u8.ToArray())) { CountOnly = true },
                         out RangeResult? result
                     );
-                    Assert.That(result!.Count, Is.AnyOf(Keys, 0));
+                    Assert.That(result!.TotalCount, Is.AnyOf(Keys, 0));
                     duringDelete += before == 1 && Volatile.Read(ref applying) == 1 ? 1 : 0;
                 }
             }
@@ -114,7 +114,7 @@ internal sealed class HugeEntryTests
             new RangeQuery(KeyRange.Prefix("k"u8.ToArray())) { CountOnly = true, Revision = new Revision(revision) },
             out RangeResult? result
         );
-        return result!.Count;
+        return result!.TotalCount;
     }
 
     private static byte[] Key(int i) => Encoding.UTF8.GetBytes($"k{i:D6}");

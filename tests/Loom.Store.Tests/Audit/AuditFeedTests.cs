@@ -19,8 +19,8 @@ internal sealed class AuditFeedTests : AuditFixture
         await PutAsync(store.As(LoomIdentity.Anonymous), "open");
         await Users.EnableAsync(store);
         AuthToken token = await store.Auth.AuthenticateAsync("ann", "ann's secret");
-        ILoomReplica ann = store.As(LoomIdentity.OfToken(token.Text));
-        ILoomReplica root = store.As(LoomIdentity.OfUser("root"));
+        ILoomReplica ann = store.As(LoomIdentity.FromToken(token.Text));
+        ILoomReplica root = store.As(LoomIdentity.FromUser("root"));
         await PutAsync(ann, "a/1", "a/2");
         await ann.TransactAsync(
             new Transaction(
@@ -127,7 +127,7 @@ internal sealed class AuditFeedTests : AuditFixture
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(2));
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
-        ILoomReplica ann = store.As(LoomIdentity.OfUser("ann"));
+        ILoomReplica ann = store.As(LoomIdentity.FromUser("ann"));
         AssertRefused(() => ReadAsync(ann), LoomErrorCode.PermissionDenied);
         AssertRefused(() => ReadAsync(store.As(LoomIdentity.Anonymous)), LoomErrorCode.AuthenticationRequired);
         await store.Auth.GrantRoleAsync("ann", "root");

@@ -14,9 +14,9 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
     {
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
-        ILoomReplica root = store.As(LoomIdentity.OfUser("root"));
+        ILoomReplica root = store.As(LoomIdentity.FromUser("root"));
         AssertRefused(
-            async () => await store.As(LoomIdentity.OfUser("ann")).Maintenance.OpenBackupAsync(),
+            async () => await store.As(LoomIdentity.FromUser("ann")).Maintenance.OpenBackupAsync(),
             LoomErrorCode.PermissionDenied
         );
 
@@ -43,10 +43,10 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
         AssertRefused(
-            async () => await store.As(LoomIdentity.OfUser("ann")).Cluster.ChangeSettingAsync("quota", "1GiB"),
+            async () => await store.As(LoomIdentity.FromUser("ann")).Cluster.ChangeSettingAsync("quota", "1GiB"),
             LoomErrorCode.PermissionDenied
         );
-        await store.As(LoomIdentity.OfUser("root")).Cluster.ChangeSettingAsync("quota", "8GiB");
+        await store.As(LoomIdentity.FromUser("root")).Cluster.ChangeSettingAsync("quota", "8GiB");
 
         // On a busy machine, the request may be recorded late, and twice.
         List<AuditRecord> feed = await Wait.UntilAsync(

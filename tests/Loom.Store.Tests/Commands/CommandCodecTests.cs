@@ -21,14 +21,14 @@ internal sealed class CommandCodecTests
             new PutOperation(key, value)
             {
                 Lease = lease,
-                PreviousValue = (flags & 1) != 0,
-                IgnoreValue = (flags & 2) != 0,
-                IgnoreLease = (flags & 4) != 0,
+                IncludePrevious = (flags & 1) != 0,
+                KeepValue = (flags & 2) != 0,
+                KeepLease = (flags & 4) != 0,
             }
     );
 
     private static readonly Gen<DeleteOperation> Deletes = Gen.Select(Ranges, Gen.Bool, (range, previous) =>
-        new DeleteOperation(range) { PreviousValues = previous }
+        new DeleteOperation(range) { IncludePrevious = previous }
     );
 
     private static readonly Gen<RangeQuery> Queries = Gen.Select(
@@ -61,7 +61,7 @@ internal sealed class CommandCodecTests
         Gen.Long,
         Bytes,
         (range, target, result, number, value) =>
-            new Compare(range, (CompareTarget)target, (CompareResult)result, number, value)
+            new Compare(range, (CompareTarget)target, (CompareOperator)result, number, value)
     );
 
     private static Gen<Operation> Operations(int depth) =>
@@ -157,7 +157,7 @@ internal sealed class CommandCodecTests
     [Test]
     public void The_fields_of_a_put_arrive()
     {
-        PutOperation put = new(new byte[] { 1 }, new byte[] { 2, 3 }) { Lease = -7, IgnoreLease = true };
+        PutOperation put = new(new byte[] { 1 }, new byte[] { 2, 3 }) { Lease = -7, KeepLease = true };
         PutOperation decoded = ((PutCommand)CommandReader.Decode(CommandWriter.Encode(new PutCommand(put)))).Put;
         using (Assert.EnterMultipleScope())
         {
@@ -165,7 +165,7 @@ internal sealed class CommandCodecTests
             Assert.That(decoded.Value.ToArray(), Is.EqualTo(new byte[] { 2, 3 }));
             Assert.That(decoded.Lease, Is.EqualTo(-7));
             Assert.That(
-                (decoded.PreviousValue, decoded.IgnoreValue, decoded.IgnoreLease),
+                (decoded.IncludePrevious, decoded.KeepValue, decoded.KeepLease),
                 Is.EqualTo((false, false, true))
             );
         }

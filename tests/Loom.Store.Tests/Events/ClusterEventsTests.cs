@@ -69,9 +69,9 @@ internal sealed class ClusterEventsTests
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
 
-        Assert.That(await store.As(LoomIdentity.OfUser("root")).Diagnostics.EventsAsync(default), Is.Not.Empty);
+        Assert.That(await store.As(LoomIdentity.FromUser("root")).Diagnostics.EventsAsync(default), Is.Not.Empty);
         Assert.That(
-            async () => await store.As(LoomIdentity.OfUser("ann")).Diagnostics.EventsAsync(default),
+            async () => await store.As(LoomIdentity.FromUser("ann")).Diagnostics.EventsAsync(default),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.PermissionDenied)
         );
     }

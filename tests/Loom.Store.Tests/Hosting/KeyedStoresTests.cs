@@ -89,7 +89,7 @@ internal sealed class KeyedStoresTests
     {
         public async Task RunAsync(LockHandle lead, CancellationToken cancellationToken)
         {
-            await lead.Store.PutAsync(Key, "7"u8.ToArray(), cancellationToken: cancellationToken);
+            await lead.Fenced.PutAsync(Key, "7"u8.ToArray(), cancellationToken: cancellationToken);
             await Task.Delay(Timeout.Infinite, cancellationToken);
         }
     }

@@ -34,21 +34,21 @@ internal sealed class LeaderServiceTests
                 && journal.Running.Count == 1
             );
             Worker running = journal.Running.Single();
-            Assert.That(running.Lead!.Token.Key.Span.StartsWith("work/"u8));
-            await running.Lead.Store.PutAsync("by"u8.ToArray(), "x"u8.ToArray());
+            Assert.That(running.Lead!.FencingToken.Key.Span.StartsWith("work/"u8));
+            await running.Lead.Fenced.PutAsync("by"u8.ToArray(), "x"u8.ToArray());
             IHost host = hosts.Single(one => PlaceOf(one) == running.Host);
             hosts.Remove(host);
             await host.StopAsync();
             host.Dispose();
             Assert.That((running.Stopped, running.Disposed), Is.EqualTo((true, true)), "it was told, and disposed of");
             Assert.That(
-                async () => await running.Lead.Store.PutAsync("by"u8.ToArray(), "y"u8.ToArray()),
+                async () => await running.Lead.Fenced.PutAsync("by"u8.ToArray(), "y"u8.ToArray()),
                 Throws.TypeOf<FenceLostException>()
             );
         }
 
         Assert.That(journal.MostAtOnce, Is.EqualTo(1));
-        Assert.That(store.Range(new RangeQuery(KeyRange.Prefix("work/"))).Count, Is.Zero);
+        Assert.That(store.Range(new RangeQuery(KeyRange.Prefix("work/"))).TotalCount, Is.Zero);
     }
 
     [Test]
@@ -68,7 +68,7 @@ internal sealed class LeaderServiceTests
         Worker first = journal.Running.Single();
         await store.DeleteAsync(KeyRange.Prefix("work/"));
         await Wait.UntilAsync(() => first.Stopped && journal.Running.Count == 1 && journal.Running.Single() != first);
-        Assert.That(journal.Running.Single().Lead!.Token, Is.GreaterThan(first.Lead!.Token));
+        Assert.That(journal.Running.Single().Lead!.FencingToken, Is.GreaterThan(first.Lead!.FencingToken));
         await host.StopAsync();
     }
 
@@ -124,7 +124,7 @@ internal sealed class LeaderServiceTests
             };
             KeyValue leader = (
                 await hosts[0].Services.GetRequiredService<ILoomStore>().RangeAsync(first, ReadConsistency.Linearizable)
-            ).Pairs.Single();
+            ).KeyValues.Single();
             Assert.That(leader.Value.ToArray(), Is.EqualTo("m2@dc2"u8.ToArray()));
 
             // Away, and back.

@@ -129,7 +129,7 @@ internal sealed class JobControlTests
         JobOptions later = Plain with { Delay = TimeSpan.FromDays(1) };
         IReadOnlyList<EnqueueResult> added = await queue.Jobs.EnqueueManyAsync(Enumerable.Range(0, 2000), _ => later);
         Assert.That(
-            queue.Test.Store.Range(new(KeyRange.All)).Pairs.Select(pair => pair.ModRevision).Distinct(),
+            queue.Test.Store.Range(new(KeyRange.All)).KeyValues.Select(pair => pair.ModRevision).Distinct(),
             Has.Exactly(1).Items
         );
         await worker.NothingIsDueAsync(queue.Jobs);

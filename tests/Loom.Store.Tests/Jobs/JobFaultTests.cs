@@ -34,12 +34,15 @@ internal sealed class JobFaultTests
         string[] cancelled = await jobs.IdsAsync(JobState.Cancelled);
         Assert.That(done.Concat(cancelled), Is.EquivalentTo(storm.Ids));
         Assert.That(cancelled, Is.SubsetOf(storm.MaybeCancelled).And.SupersetOf(storm.Cancelled));
-        Assert.That(store.Range(new(KeyRange.Prefix("out/"))).Pairs.Select(pair => pair.Version), Is.All.EqualTo(1));
+        Assert.That(
+            store.Range(new(KeyRange.Prefix("out/"))).KeyValues.Select(pair => pair.Version),
+            Is.All.EqualTo(1)
+        );
         Assert.That(store.Get<int>("total"), Is.EqualTo(done.Length));
         foreach (string id in storm.Ids)
         {
             int steps = done.Contains(id) ? Steps + 1 : (await jobs.GetAsync(id))!.Progress.Length;
-            Assert.That(store.Range(new(KeyRange.Prefix($"out/{id}/"))).Pairs, Has.Count.EqualTo(steps), id);
+            Assert.That(store.Range(new(KeyRange.Prefix($"out/{id}/"))).KeyValues, Has.Count.EqualTo(steps), id);
         }
     }
 

@@ -112,7 +112,7 @@ internal sealed class JobKeyReuseTests
         }
 
         await store.Auth.EnableAsync();
-        return store.As(LoomIdentity.OfUser("q"));
+        return store.As(LoomIdentity.FromUser("q"));
     }
 
     private sealed record Plan(int Number, string Padding);

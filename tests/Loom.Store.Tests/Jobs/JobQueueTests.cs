@@ -1,6 +1,6 @@
 using Loom.Testing;
 using NUnit.Framework;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 using static Loom.Store.Tests.Jobs.JobTesting;
 
 namespace Loom.Store.Tests.Jobs;

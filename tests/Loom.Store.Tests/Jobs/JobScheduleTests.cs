@@ -62,7 +62,7 @@ internal sealed class JobScheduleTests
 
         await using ManualWorker worker = queue.Jobs.OpenManualWorker();
         await queue.Test.AdvanceAsync(TimeSpan.FromHours(1));
-        IReadOnlyList<KeyValue> fired = queue.Test.Store.Range(new(queue.Jobs.Keys.Ready.All)).Pairs;
+        IReadOnlyList<KeyValue> fired = queue.Test.Store.Range(new(queue.Jobs.Keys.Ready.All)).KeyValues;
         Assert.That(fired.CountBy(job => job.CreateRevision).Select(entry => entry.Value), Is.EqualTo([100]));
     }
 

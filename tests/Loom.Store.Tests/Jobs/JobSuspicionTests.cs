@@ -131,7 +131,7 @@ internal sealed class JobSuspicionTests
         Revision progressed = (await alone.HeartbeatAsync(1, t => t.Put("half", 1))).Revision;
         await queue.Jobs.UntilAsync("other", JobState.Done);
         Assert.That(
-            queue.Test.Store.Range(new(queue.Jobs.Keys.Ready.All) { Revision = progressed }).Count,
+            queue.Test.Store.Range(new(queue.Jobs.Keys.Ready.All) { Revision = progressed }).TotalCount,
             Is.EqualTo(1),
             "the other job has waited until then"
         );

@@ -174,7 +174,7 @@ internal sealed class JobTakeoverTests
         await Task.WhenAll(workers).WaitAsync(Limit);
         Assert.That(resumed, Is.EquivalentTo(await here.IdsAsync()));
         Assert.That(
-            cluster[others[0]].Range(new(KeyRange.Prefix("result/"))).Pairs.Select(pair => pair.Version),
+            cluster[others[0]].Range(new(KeyRange.Prefix("result/"))).KeyValues.Select(pair => pair.Version),
             Has.Exactly(Count).Items.And.All.EqualTo(1)
         );
 

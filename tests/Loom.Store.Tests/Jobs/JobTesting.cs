@@ -74,7 +74,7 @@ internal static class JobTesting
         [
             .. store
                 .Range(new RangeQuery(KeyRange.All))
-                .Pairs.Select(pair => S(pair.Key))
+                .KeyValues.Select(pair => S(pair.Key))
                 .Where(key => !key.Contains("/live/worker/", StringComparison.Ordinal)),
         ];
 }

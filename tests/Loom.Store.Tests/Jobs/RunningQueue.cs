@@ -44,7 +44,7 @@ internal sealed class RunningQueue : IAsyncDisposable
         for (long revision = Test.Store.Status.Revision.Number; revision > 0; revision--)
         {
             RangeResult running = Test.Store.Range(new(Jobs.Keys.Running.All) { Revision = new(revision) });
-            yield return [.. running.Pairs.Select(pair => Jobs.Keys.Running.IdOf(pair.Key)!)];
+            yield return [.. running.KeyValues.Select(pair => Jobs.Keys.Running.IdOf(pair.Key)!)];
         }
     }
 

@@ -1,6 +1,6 @@
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Tests.Locks;
 
@@ -79,16 +79,16 @@ internal sealed class FencedStoreTests
         await using LoomStore store = ImmediateNode.OpenStore();
         FencedStore fenced = new(store, new FencingToken(0, await store.PutAsync(LockEntry, default), LockEntry));
         Assert.That(await fenced.PutAsync(A, A), Is.EqualTo(new Revision(3)));
-        PutResult put = await fenced.PutAsync(new PutOperation(A, B) { PreviousValue = true });
+        PutResult put = await fenced.PutAsync(new PutOperation(A, B) { IncludePrevious = true });
         Assert.That((put.Revision.Number, put.Previous!.Value.ToArray(), put.Deduplicated), Is.EqualTo((4L, A, false)));
         DeleteResult delete = await fenced.DeleteAsync(
-            new DeleteOperation(KeyRange.Single(A)) { PreviousValues = true }
+            new DeleteOperation(KeyRange.Single(A)) { IncludePrevious = true }
         );
         Assert.That(
-            (delete.Revision.Number, delete.Deleted, delete.Previous.Single().Value.ToArray()),
+            (delete.Revision.Number, delete.DeletedCount, delete.Previous.Single().Value.ToArray()),
             Is.EqualTo((5L, 1L, B))
         );
-        Assert.That((await fenced.DeleteAsync(KeyRange.Single(A))).Deleted, Is.Zero);
+        Assert.That((await fenced.DeleteAsync(KeyRange.Single(A))).DeletedCount, Is.Zero);
         TransactionResult built = await fenced.CommitAsync(t => t.When(Missing(A)).Put(A, A));
         Assert.That((built.Succeeded, built.Revision.Number, built.Results.Count), Is.EqualTo((true, 6L, 1)));
         Assert.That(
@@ -200,9 +200,9 @@ internal sealed class FencedStoreTests
         {
             0 => new PutOperation(new byte[] { (byte)'k', (byte)random.Next(3), (byte)i }, Pick(random))
             {
-                PreviousValue = random.Next(2) == 0,
+                IncludePrevious = random.Next(2) == 0,
             },
-            1 => new DeleteOperation(KeyRange.Single(Pick(random))) { PreviousValues = true },
+            1 => new DeleteOperation(KeyRange.Single(Pick(random))) { IncludePrevious = true },
             2 => new RangeOperation(new RangeQuery(KeyRange.All)),
             _ => new NestedOperation(Random(random, depth + 1)),
         };
@@ -235,8 +235,9 @@ internal sealed class FencedStoreTests
                 $"[{result.Revision} {result.Succeeded} {result.Deduplicated}: {string.Join(", ", result.Results.Select(Text))}]",
             PutResult put => $"put {put.Revision} {Text(put.Previous)}",
             DeleteResult delete =>
-                $"del {delete.Revision} {delete.Deleted} {string.Join(' ', delete.Previous.Select(Text))}",
-            RangeResult range => $"range {range.Revision} {range.Count} {string.Join(' ', range.Pairs.Select(Text))}",
+                $"del {delete.Revision} {delete.DeletedCount} {string.Join(' ', delete.Previous.Select(Text))}",
+            RangeResult range =>
+                $"range {range.Revision} {range.TotalCount} {string.Join(' ', range.KeyValues.Select(Text))}",
             KeyValue pair =>
                 $"{Convert.ToHexString(pair.Key.Span)}={Convert.ToHexString(pair.Value.Span)}@{pair.CreateRevision}.{pair.ModRevision}.{pair.Version}",
             null => "-",

@@ -18,26 +18,26 @@ internal sealed class LoomElectionTests
         LockHandle east = await election.CampaignAsync("east"u8.ToArray());
         await Wait.UntilAsync(() => seen.Count == 1);
         Task<LockHandle> west = election.CampaignAsync("west"u8.ToArray()).AsTask();
-        await east.ProclaimAsync("east 2"u8.ToArray());
-        await east.ProclaimAsync("east 3"u8.ToArray());
+        await east.SetValueAsync("east 2"u8.ToArray());
+        await east.SetValueAsync("east 3"u8.ToArray());
         await Wait.UntilAsync(() => seen.Count == 3);
-        LeaderSeen leader = (await election.GetLeaderAsync(ReadConsistency.Local))!;
+        ElectionLeader leader = (await election.GetLeaderAsync(ReadConsistency.Local))!;
         Assert.That(
-            (leader.Leader.CreateRevision.Number, leader.Leader.Lease, leader.Leader.Version),
-            Is.EqualTo((east.Token.Revision.Number, east.Lease, 3L))
+            (leader.KeyValue.CreateRevision.Number, leader.KeyValue.Lease, leader.KeyValue.Version),
+            Is.EqualTo((east.FencingToken.Revision.Number, east.Lease, 3L))
         );
-        await Wait.UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).Count == 2);
+        await Wait.UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).TotalCount == 2);
         await east.DisposeAsync();
         LockHandle second = await west;
         await Wait.UntilAsync(() => seen.Count == 4);
         await second.DisposeAsync();
-        await Wait.UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).Count == 0);
+        await Wait.UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).TotalCount == 0);
         await using LockHandle third = await election.CampaignAsync("south"u8.ToArray());
         await Wait.UntilAsync(() => seen.Count == 5);
         Assert.That(seen, Is.EqualTo(new[] { "east", "east 2", "east 3", "west", "south" }));
         await stop.CancelAsync();
         Assert.That(async () => await following, Throws.InstanceOf<OperationCanceledException>());
-        Assert.That(async () => await east.ProclaimAsync(default), Throws.TypeOf<FenceLostException>());
+        Assert.That(async () => await east.SetValueAsync(default), Throws.TypeOf<FenceLostException>());
     }
 
     /// <summary>Compacted away: it goes on with what is there.</summary>
@@ -52,7 +52,7 @@ internal sealed class LoomElectionTests
         await using LockHandle east = await election.CampaignAsync("0"u8.ToArray());
         for (int i = 1; i <= 100; i++)
         {
-            await store.Maintenance.CompactAsync(await east.ProclaimAsync(Encoding.ASCII.GetBytes($"{i}")));
+            await store.Maintenance.CompactAsync(await east.SetValueAsync(Encoding.ASCII.GetBytes($"{i}")));
         }
 
         await Wait.UntilAsync(() => seen.Count > 0 && seen[^1] == "100");
@@ -63,9 +63,9 @@ internal sealed class LoomElectionTests
 
     private static async Task FollowAsync(LoomElection election, List<string> seen, CancellationToken stop)
     {
-        await foreach (LeaderSeen leader in election.ObserveAsync(stop))
+        await foreach (ElectionLeader leader in election.ObserveAsync(stop))
         {
-            seen.Add(Encoding.UTF8.GetString(leader.Leader.Value.Span));
+            seen.Add(Encoding.UTF8.GetString(leader.KeyValue.Value.Span));
         }
     }
 }

@@ -78,10 +78,10 @@ internal sealed class LoomLockTests
         Transaction put = new([], [], [new PutOperation("report/state"u8.ToArray(), Key)]);
         Func<Task>[] writes =
         [
-            async () => await held.Store.PutAsync("report/state", "done"),
-            async () => await held.Store.AddAsync("report/state", 1),
-            async () => await held.Store.CommitAsync(t => t.Put("report/state", 1)),
-            async () => await held.Store.CommitAsync(t => t.Nested(put)),
+            async () => await held.Fenced.PutAsync("report/state", "done"),
+            async () => await held.Fenced.IncrementAsync("report/state", 1),
+            async () => await held.Fenced.CommitAsync(t => t.Put("report/state", 1)),
+            async () => await held.Fenced.CommitAsync(t => t.Nested(put)),
         ];
 
         foreach (Func<Task> write in writes)
@@ -89,9 +89,9 @@ internal sealed class LoomLockTests
             Assert.That(() => write(), Throws.ArgumentException.With.Message.Contains("report/state"));
         }
 
-        await held.ProclaimAsync(Key);
-        await held.Store.PutAsync("report-state", "done");
-        Assert.That(await held.Store.DeleteAsync("report/state"), Is.False);
+        await held.SetValueAsync(Key);
+        await held.Fenced.PutAsync("report-state", "done");
+        Assert.That(await held.Fenced.DeleteAsync("report/state"), Is.False);
     }
 
     [Test]
@@ -141,14 +141,14 @@ internal sealed class LoomLockTests
         await Task.WhenAll(all);
         Assert.That(tokens, Is.Ordered.And.Unique);
         Assert.That(tokens.Select(token => token.Revision), Is.Ordered);
-        Assert.That(tokens, Has.Count.EqualTo(Contenders).And.All.GreaterThan(first.Token));
+        Assert.That(tokens, Has.Count.EqualTo(Contenders).And.All.GreaterThan(first.FencingToken));
         await NothingIsLeftAsync(store);
 
         async Task ContendAsync()
         {
             await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
             Assert.That(Interlocked.Increment(ref holding), Is.EqualTo(1), "two hold it");
-            tokens.Add(hold.Token);
+            tokens.Add(hold.FencingToken);
             await Task.Delay(2);
             Interlocked.Decrement(ref holding);
         }
@@ -159,10 +159,10 @@ internal sealed class LoomLockTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
-        KeyValue pair = store.Range(new RangeQuery(KeyRange.All)).Pairs.Single();
+        KeyValue pair = store.Range(new RangeQuery(KeyRange.All)).KeyValues.Single();
         Assert.That(System.Text.Encoding.ASCII.GetString(pair.Key.Span), Is.EqualTo($"jobs/{hold.Lease:x}"));
         Assert.That(
-            (pair.Lease, pair.Value.Length, hold.Token.Revision.Number),
+            (pair.Lease, pair.Value.Length, hold.FencingToken.Revision.Number),
             Is.EqualTo((hold.Lease, 0, pair.CreateRevision.Number))
         );
         Assert.That(
@@ -171,7 +171,7 @@ internal sealed class LoomLockTests
             "as Go prints it"
         );
         Assert.That(
-            (hold.IsHeld, hold.Lost.IsCancellationRequested, hold.LostReason, hold.Name),
+            (hold.IsHeld, hold.LostToken.IsCancellationRequested, hold.LostReason, hold.Name),
             Is.EqualTo((true, false, (string?)null, "jobs"))
         );
     }
@@ -221,26 +221,26 @@ internal sealed class LoomLockTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         LockHandle old = await new LoomLock(store, "jobs").AcquireAsync();
-        Revision last = await old.Store.PutAsync(Key, "old"u8.ToArray());
+        Revision last = await old.Fenced.PutAsync(Key, "old"u8.ToArray());
         node.ClusterTime = 100 * Second;
         await using LockHandle now = await new LoomLock(store, "jobs").AcquireAsync();
-        await Wait.UntilAsync(() => old.Lost.IsCancellationRequested);
+        await Wait.UntilAsync(() => old.LostToken.IsCancellationRequested);
         Assert.That((old.IsHeld, old.LostReason), Is.EqualTo((false, "its key was deleted")));
-        Assert.That(now.Token, Is.GreaterThan(old.Token));
+        Assert.That(now.FencingToken, Is.GreaterThan(old.FencingToken));
 
         FenceLostException refused = (
-            await Assert.ThrowsAsync<FenceLostException>(async () => await old.Store.PutAsync(Key, "late"u8.ToArray()))
+            await Assert.ThrowsAsync<FenceLostException>(async () => await old.Fenced.PutAsync(Key, "late"u8.ToArray()))
         )!;
         Assert.That(
             (refused.Code, refused.Outcome, refused.Token),
-            Is.EqualTo((LoomErrorCode.FenceLost, WriteOutcome.NotApplied, old.Token))
+            Is.EqualTo((LoomErrorCode.FenceLost, WriteOutcome.NotApplied, old.FencingToken))
         );
         Assert.That(refused.Message, Does.StartWith("LOOM1070: ").And.Contain("not applied"));
-        Assert.That(async () => await old.Store.DeleteAsync(KeyRange.All), Throws.TypeOf<FenceLostException>());
-        Assert.That(async () => await old.ProclaimAsync(Key), Throws.TypeOf<FenceLostException>());
+        Assert.That(async () => await old.Fenced.DeleteAsync(KeyRange.All), Throws.TypeOf<FenceLostException>());
+        Assert.That(async () => await old.SetValueAsync(Key), Throws.TypeOf<FenceLostException>());
         Assert.That(store.Get(Key)!.ModRevision, Is.EqualTo(last));
         await old.DisposeAsync();
-        Assert.That((await now.Store.DeleteAsync(KeyRange.Single(Key))).Deleted, Is.EqualTo(1));
+        Assert.That((await now.Fenced.DeleteAsync(KeyRange.Single(Key))).DeletedCount, Is.EqualTo(1));
     }
 
     /// <summary>
@@ -252,16 +252,16 @@ internal sealed class LoomLockTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
-        FencedStore elsewhere = new(store, hold.Token);
+        FencedStore elsewhere = new(store, hold.FencingToken);
         await elsewhere.PutAsync(Key, Key);
         await store.DeleteAsync(KeyRange.Prefix("jobs/"));
 
         // Even before its holder has heard of it, and even when the same key is there again.
-        await store.PutAsync(hold.Token.Key, default, hold.Lease);
+        await store.PutAsync(hold.FencingToken.Key, default, hold.Lease);
         Assert.That(async () => await elsewhere.PutAsync(Key, Key), Throws.TypeOf<FenceLostException>());
-        Assert.That(async () => await hold.Store.PutAsync(Key, Key), Throws.TypeOf<FenceLostException>());
-        await Wait.UntilAsync(() => hold.Lost.IsCancellationRequested);
-        FencedStore restored = new(store, hold.Token with { Epoch = 3 });
+        Assert.That(async () => await hold.Fenced.PutAsync(Key, Key), Throws.TypeOf<FenceLostException>());
+        await Wait.UntilAsync(() => hold.LostToken.IsCancellationRequested);
+        FencedStore restored = new(store, hold.FencingToken with { Epoch = 3 });
         Assert.That(
             async () => await restored.PutAsync(Key, Key),
             Throws.TypeOf<FenceLostException>().With.Message.Contains("backup")
@@ -298,16 +298,16 @@ internal sealed class LoomLockTests
         await StepAsync(time, TimeSpan.FromSeconds(7));
         await Wait.UntilAsync(() => Volatile.Read(ref faults) > 0);
         await StepAsync(time, TimeSpan.FromSeconds(10));
-        Assert.That((hold.IsHeld, hold.Lost.IsCancellationRequested), Is.EqualTo((true, false)), hold.LostReason);
+        Assert.That((hold.IsHeld, hold.LostToken.IsCancellationRequested), Is.EqualTo((true, false)), hold.LostReason);
         await StepAsync(time, TimeSpan.FromSeconds(1.5));
-        await Wait.UntilAsync(() => hold.Lost.IsCancellationRequested);
+        await Wait.UntilAsync(() => hold.LostToken.IsCancellationRequested);
         Assert.That(hold.IsHeld, Is.False);
         Assert.That(hold.LostReason, Does.Contain("confirmed in time").And.Contain("cut off"));
 
         // The cluster still has the lease: what counts for a write is what stands there. But it is not renewed any
         // more.
         node.Fault = null;
-        await hold.Store.PutAsync(Key, Key);
+        await hold.Fenced.PutAsync(Key, Key);
         long proposals = node.Proposals;
         await StepAsync(time, TimeSpan.FromSeconds(20));
         Assert.That(node.Proposals, Is.EqualTo(proposals));
@@ -322,7 +322,7 @@ internal sealed class LoomLockTests
             "jobs",
             new LoomLockOptions { TimeToLive = TimeSpan.FromDays(days) }
         ).AcquireAsync();
-        Assert.That((hold.IsHeld, hold.Lost.IsCancellationRequested), Is.EqualTo((true, false)));
+        Assert.That((hold.IsHeld, hold.LostToken.IsCancellationRequested), Is.EqualTo((true, false)));
     }
 
     /// <summary>T1: that it counts suspension cannot be tried here; that it counts seconds can.</summary>
@@ -374,7 +374,7 @@ internal sealed class LoomLockTests
         Assert.That((hold.IsHeld, hold.LostReason), Is.EqualTo((true, (string?)null)));
         await hold.DisposeAsync();
         Assert.That(
-            (hold.IsHeld, hold.Lost.IsCancellationRequested, hold.LostReason),
+            (hold.IsHeld, hold.LostToken.IsCancellationRequested, hold.LostReason),
             Is.EqualTo((false, true, (string?)null)),
             "given back, not lost"
         );
@@ -441,7 +441,7 @@ internal sealed class LoomLockTests
             await Wait.UntilAsync(() => Claims(store) == 2);
             KeyValue waiting = store
                 .Range(new RangeQuery(KeyRange.Prefix("jobs/")))
-                .Pairs.Single(pair => pair.Lease != first.Lease);
+                .KeyValues.Single(pair => pair.Lease != first.Lease);
             await store.Leases.RevokeAsync(waiting.Lease);
         }
 
@@ -476,7 +476,7 @@ internal sealed class LoomLockTests
         LoomStore store = ImmediateNode.OpenStore();
         await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
         await store.DisposeAsync();
-        await Wait.UntilAsync(() => hold.Lost.IsCancellationRequested);
+        await Wait.UntilAsync(() => hold.LostToken.IsCancellationRequested);
         Assert.That(hold.LostReason, Does.Contain("LOOM1010"));
     }
 
@@ -496,7 +496,7 @@ internal sealed class LoomLockTests
         {
             await foreach (WatchBatch batch in store.WatchAsync(KeyRange.Single(Key), new Revision(2), over.Token))
             {
-                written.AddRange(batch.Events.Select(change => BitConverter.ToInt64(change.Pair.Value.Span)));
+                written.AddRange(batch.Events.Select(change => BitConverter.ToInt64(change.KeyValue.Value.Span)));
             }
         });
         long began = Environment.TickCount64;
@@ -563,7 +563,7 @@ internal sealed class LoomLockTests
         {
             try
             {
-                await hold.Store.PutAsync(Key, BitConverter.GetBytes(hold.Token.Revision.Number));
+                await hold.Fenced.PutAsync(Key, BitConverter.GetBytes(hold.FencingToken.Revision.Number));
             }
             catch (LoomException exception) when (exception is not FenceLostException) { }
         }
@@ -590,7 +590,8 @@ internal sealed class LoomLockTests
                             node.ClusterTime += 100 * Second;
                             break;
                         case 1
-                            when store.Range(new RangeQuery(KeyRange.Prefix("jobs/"))).Pairs is { Count: > 0 } claims:
+                            when store.Range(new RangeQuery(KeyRange.Prefix("jobs/"))).KeyValues
+                                is { Count: > 0 } claims:
                             await store.DeleteAsync(KeyRange.Single(claims[random.Next(claims.Count)].Key));
                             break;
                         case 2:
@@ -604,7 +605,7 @@ internal sealed class LoomLockTests
     }
 
     private static long Claims(LoomStore store) =>
-        store.Range(new RangeQuery(KeyRange.Prefix("jobs/")) { CountOnly = true }).Count;
+        store.Range(new RangeQuery(KeyRange.Prefix("jobs/")) { CountOnly = true }).TotalCount;
 
     private static async Task NothingIsLeftAsync(LoomStore store)
     {

@@ -41,14 +41,14 @@ internal sealed class QuotaTests
         );
         await Assert.ThrowsAsync<LoomException>(async () =>
             await store.CommitAsync(t =>
-                t.When(new Compare(KeyRange.Single("a"u8.ToArray()), CompareTarget.Version, CompareResult.Greater))
+                t.When(new Compare(KeyRange.Single("a"u8.ToArray()), CompareTarget.Version, CompareOperator.Greater))
                     .Put("a"u8.ToArray(), new byte[1])
             )
         );
         Assert.That(store.Get("k0"u8.ToArray()), Is.Not.Null);
 
         DeleteResult deleted = await store.DeleteAsync(new DeleteOperation(KeyRange.Prefix("k"u8.ToArray())));
-        Assert.That(deleted.Deleted, Is.EqualTo(written));
+        Assert.That(deleted.DeletedCount, Is.EqualTo(written));
         Assert.That(
             (
                 await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync("a"u8.ToArray(), new byte[1]))

@@ -1,4 +1,4 @@
-using Loom.Store;
+using Loom;
 
 #pragma warning disable IDE0130 // inside Loom's namespaces, its types would be found without the using
 namespace Newcomer;
@@ -72,8 +72,8 @@ internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
     public async Task<string?> LockAsync()
     {
         await using LockHandle held = await new LoomLock(store, "cleanup").AcquireAsync(ct);
-        await held.Store.PutAsync("greeting", "locked", ct);
-        return await held.Store.GetAsync<string>("greeting", ct);
+        await held.Fenced.PutAsync("greeting", "locked", ct);
+        return await held.Fenced.GetAsync<string>("greeting", ct);
     }
 
     public async Task<string> JobAsync()

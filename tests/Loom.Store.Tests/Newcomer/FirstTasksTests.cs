@@ -49,7 +49,7 @@ internal sealed class FirstTasksTests
             lines.Where(line =>
                 line.StartsWith("using ", StringComparison.Ordinal) || line.Contains("Loom.", StringComparison.Ordinal)
             ),
-            Is.EqualTo(["using Loom.Store;"])
+            Is.EqualTo(["using Loom;"])
         );
     }
 
@@ -66,7 +66,7 @@ internal sealed class FirstTasksTests
     public async Task A_watch_from_a_revision()
     {
         await tasks.PutAsync();
-        Assert.That((await tasks.WatchAsync()).Pair, Is.EqualTo(store.Get("greeting")));
+        Assert.That((await tasks.WatchAsync()).KeyValue, Is.EqualTo(store.Get("greeting")));
     }
 
     [Test]

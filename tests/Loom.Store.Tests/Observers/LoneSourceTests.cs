@@ -53,12 +53,12 @@ internal sealed class LoneSourceTests : IDisposable
     {
         await using LoomStore observer = await OpenObserverAsync();
 
-        foreach (LoomIdentity caller in (LoomIdentity[])[LoomIdentity.Anonymous, LoomIdentity.OfToken("guess.1")])
+        foreach (LoomIdentity caller in (LoomIdentity[])[LoomIdentity.Anonymous, LoomIdentity.FromToken("guess.1")])
         {
             LoomException? refusal = await Assert.CatchAsync<LoomException>(async () =>
                 await observer.As(caller).Auth.RequireUserAsync()
             );
-            Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.StateAwaited));
+            Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.NotInitialized));
         }
 
         Assert.That(await observer.Auth.RequireUserAsync(), Is.Null);

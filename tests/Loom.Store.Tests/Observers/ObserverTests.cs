@@ -73,7 +73,7 @@ internal sealed class ObserverTests
         List<long> versions = [];
         await foreach (WatchBatch batch in observer.WatchAsync(KeyRange.Single(Utf8("counter")), first))
         {
-            versions.AddRange(batch.Events.Select(change => change.Pair.Version));
+            versions.AddRange(batch.Events.Select(change => change.KeyValue.Version));
             if (versions.Count >= acknowledged)
             {
                 break;
@@ -182,7 +182,7 @@ internal sealed class ObserverTests
         Assert.That(stranger.Status.Configuration.Members, Is.Empty);
         Assert.That(
             Assert.Catch<LoomException>(() => stranger.Get(Utf8("a")))!.Code,
-            Is.EqualTo(LoomErrorCode.StateAwaited)
+            Is.EqualTo(LoomErrorCode.NotInitialized)
         );
     }
 

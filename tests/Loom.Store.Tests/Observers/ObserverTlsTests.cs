@@ -55,7 +55,7 @@ internal sealed class ObserverTlsTests
         );
         await FedCluster.RetryAsync(async () => await late.ReadBarrierAsync());
         Assert.That(
-            late.Range(new RangeQuery(KeyRange.All)).Pairs.Sum(pair => pair.Value.Length),
+            late.Range(new RangeQuery(KeyRange.All)).KeyValues.Sum(pair => pair.Value.Length),
             Is.EqualTo(21 * 500_000)
         );
     }

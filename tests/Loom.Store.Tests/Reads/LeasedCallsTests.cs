@@ -57,11 +57,11 @@ internal sealed class LeasedCallsTests
 
     [Test]
     public Task The_first_page_of_a_query_waits_for_the_keys_of_the_last_one() =>
-        RequireAsync(async () => await people.Map.All().PageAsync(1), waitsFor: LastRecord, notFor: "n");
+        RequireAsync(async () => await people.Map.All().ToPageAsync(1), waitsFor: LastRecord, notFor: "n");
 
     [Test]
     public Task A_query_by_an_index_waits_for_the_records_of_its_map() =>
-        RequireAsync(async () => await people.ByAge.All().PageAsync(1), waitsFor: LastRecord, notFor: "n");
+        RequireAsync(async () => await people.ByAge.All().ToPageAsync(1), waitsFor: LastRecord, notFor: "n");
 
     [Test]
     public async Task A_barrier_waits_for_a_write_to_any_key() =>

@@ -118,7 +118,7 @@ public sealed class ReadScopeTests
     [Test]
     public void A_transaction_that_only_reads_waits_for_its_conditions_and_both_branches()
     {
-        Compare exists = new(KeyRange.Single("a"), CompareTarget.Version, CompareResult.Greater);
+        Compare exists = new(KeyRange.Single("a"), CompareTarget.Version, CompareOperator.Greater);
         Transaction query = new([exists], [Get("b")], [new NestedOperation(new Transaction([], [Get("c")], []))]);
         ReadScope scope = ReadScope.Of(query, applied: 1);
         Assert.That("abcd".Select(key => scope.IndexBy(LeaseWith(Put($"{key}")))), Is.EqualTo([11L, 11, 11, 0]));

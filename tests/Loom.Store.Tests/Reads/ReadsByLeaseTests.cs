@@ -15,7 +15,7 @@ internal sealed class ReadsByLeaseTests
     private static readonly Dictionary<string, Func<LoomStore, Task<object?>>> Reads = new()
     {
         ["a key"] = async store => await store.GetAsync<int>("b"),
-        ["a range"] = async store => (await store.RangeAsync(KeyRange.Prefix("people/"))).Count,
+        ["a range"] = async store => (await store.RangeAsync(KeyRange.Prefix("people/"))).TotalCount,
         ["a record of a map"] = async store => await new People(store).Map.GetAsync(30),
         ["the records of a map"] = async store => await new People(store).Map.All().KeysAsync(),
         ["the records of an index"] = async store =>
@@ -101,7 +101,7 @@ internal sealed class ReadsByLeaseTests
         return states;
     }
 
-    private static async Task<int> FollowAsync(TransactionBuilder t) =>
+    private static async Task<int> FollowAsync(LoomTransaction t) =>
         await t.GetAsync<int>((await t.GetAsync<string>("pointer"))!);
 
     /// <summary>Puts a prefix before the keys of each range that is read.</summary>

@@ -15,9 +15,9 @@ internal sealed class CommitConflictTests
         ["absent key"] = async p => await p.Store.GetAsync<int>("absent", ReadConsistency.Linearizable),
         ["record"] = p => Task.FromResult<long>(p.Map.Get(20)?.Age ?? -1),
         ["count"] = async p => await p.Map.Between(10, 40).CountAsync(),
-        ["sum"] = async p => await p.Map.All().At(await p.Store.ReadBarrierAsync()).SumAsync(user => user.Age),
-        ["first"] = async p => (await p.Map.All().FirstAsync())!.Key,
-        ["last"] = async p => (await p.Map.All().Descending().FirstAsync())!.Key,
+        ["sum"] = async p => await p.Map.All().AtRevision(await p.Store.ReadBarrierAsync()).SumAsync(user => user.Age),
+        ["first"] = async p => (await p.Map.All().FirstOrDefaultAsync())!.Key,
+        ["last"] = async p => (await p.Map.All().Descending().FirstOrDefaultAsync())!.Key,
         ["index"] = async p => (await p.ByAge.EqualTo(1).KeysAsync()).Sum(),
         ["jobs"] = async p => (await new LoomJobs(p.Store, "q").IdsAsync()).Length,
     };
@@ -115,7 +115,7 @@ internal sealed class CommitConflictTests
         await jobs.EnqueuePlainAsync(1);
         JobClaim first = await worker.NextAsync();
         JobClaim second = await worker.NextAsync();
-        void Step(TransactionBuilder t, int step) => t.Put(done, step, true).Put($"last/{step}", done.Get(1 - step));
+        void Step(LoomTransaction t, int step) => t.Put(done, step, true).Put($"last/{step}", done.Get(1 - step));
 
         await first.CompleteAsync(t =>
         {
@@ -140,7 +140,7 @@ internal sealed class CommitConflictTests
 
         TransactionResult result = await store.CommitAsync(async t =>
         {
-            long count = store.Range(new RangeQuery(KeyRange.Prefix("k/")) { CountOnly = true }).Count;
+            long count = store.Range(new RangeQuery(KeyRange.Prefix("k/")) { CountOnly = true }).TotalCount;
             Outside(async () => await store.DeleteAsync($"k/{deleted}"));
             Array.ForEach([.. Enumerable.Range(0, 90)], i => t.Put($"count/{i}", count));
         });
@@ -217,7 +217,7 @@ internal sealed class CommitConflictTests
                 })
         );
 
-    private static async Task CommitAsync(string way, LoomStore store, Action<TransactionBuilder> function)
+    private static async Task CommitAsync(string way, LoomStore store, Action<LoomTransaction> function)
     {
         LoomJobs jobs = new(store, "own");
         await jobs.EnqueuePlainAsync("job");

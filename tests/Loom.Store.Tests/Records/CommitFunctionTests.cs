@@ -20,7 +20,7 @@ internal sealed class CommitFunctionTests
         await jobs.EnqueuePlainAsync(1);
         await using ManualWorker worker = jobs.OpenManualWorker();
         JobClaim job = await worker.NextAsync();
-        static async ValueTask StepAsync(TransactionBuilder t)
+        static async ValueTask StepAsync(LoomTransaction t)
         {
             t.Put("a", 1);
             await Task.Delay(1);
@@ -55,8 +55,8 @@ internal sealed class CommitFunctionTests
             all.Where(m => m.GetParameters().Any(p => p.ParameterType == function)).Select(m => Shape(m, function));
 
         Assert.That(
-            Taking(typeof(Action<TransactionBuilder>)),
-            Is.Not.Empty.And.EquivalentTo(Taking(typeof(Func<TransactionBuilder, Task>)))
+            Taking(typeof(Action<LoomTransaction>)),
+            Is.Not.Empty.And.EquivalentTo(Taking(typeof(Func<LoomTransaction, Task>)))
         );
     }
 
@@ -113,7 +113,7 @@ internal sealed class CommitFunctionTests
                                 Values(read),
                                 Is.EqualTo(expected.Take(limit == 0 ? 9 : limit).Select(k => model[k]))
                             );
-                            Assert.That(read.More, Is.EqualTo(limit > 0 && inside.Length > limit));
+                            Assert.That(read.HasMore, Is.EqualTo(limit > 0 && inside.Length > limit));
                             break;
                     }
                 }
@@ -171,12 +171,12 @@ internal sealed class CommitFunctionTests
         await using LoomStore store = ImmediateNode.OpenStore();
         await using LoomStore other = ImmediateNode.OpenStore();
         LoomJobs jobs = new(store, "q");
-        Func<TransactionBuilder, Task>[] ways =
+        Func<LoomTransaction, Task>[] ways =
         [
             async _ => await store.PutAsync("b", 1),
             async _ => await store.As(LoomIdentity.Anonymous).DeleteAsync(KeyRange.All),
             _ => Task.FromResult(store.PutAsync("not awaited", 1).AsTask()),
-            async _ => await store.AddAsync("a", 1),
+            async _ => await store.IncrementAsync("a", 1),
             async _ => await store.CommitAsync(t => t.Put("b", 1)),
             async _ => await other.GetAsync<int>("a", ReadConsistency.Local),
             async _ => await store.CommitAsync(t => t.When(Conditions.Exists("a"))),
@@ -198,10 +198,10 @@ internal sealed class CommitFunctionTests
         await using LoomStore store = ImmediateNode.OpenStore();
         TaskCompletionSource committed = new();
         Task late = null!;
-        async Task LaterAsync(TransactionBuilder t)
+        async Task LaterAsync(LoomTransaction t)
         {
             await committed.Task;
-            await store.AddAsync("a", 1);
+            await store.IncrementAsync("a", 1);
             t.Put("b", 1);
         }
 
@@ -220,7 +220,7 @@ internal sealed class CommitFunctionTests
         await store.CommitAsync(async t =>
         {
             (runs, seen) = (runs + 1, await t.GetAsync<int>("n"));
-            Outside(async () => await store.AddAsync("n", 1));
+            Outside(async () => await store.IncrementAsync("n", 1));
         });
         Assert.That((runs, seen), Is.EqualTo((2, 1)));
     }
@@ -229,7 +229,7 @@ internal sealed class CommitFunctionTests
     public async Task Too_many_reads_fail_the_commit_even_if_the_function_catches_the_error()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        void ReadTooMuch(TransactionBuilder t)
+        void ReadTooMuch(LoomTransaction t)
         {
             Array.ForEach([.. Enumerable.Range(0, 10_000)], i => store.Get<int>($"{i}"));
             Assert.That(() => store.Get<int>("more"), Refused(LoomErrorCode.TooManyOperations));
@@ -243,5 +243,5 @@ internal sealed class CommitFunctionTests
     private static byte[] B(string text) => Encoding.UTF8.GetBytes(text);
 
     private static IEnumerable<string> Values(RangeResult read) =>
-        read.Pairs.Select(pair => Encoding.UTF8.GetString(pair.Value.Span));
+        read.KeyValues.Select(pair => Encoding.UTF8.GetString(pair.Value.Span));
 }

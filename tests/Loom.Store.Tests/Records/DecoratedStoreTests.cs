@@ -56,10 +56,10 @@ internal sealed class DecoratedStoreTests
             async () => await store.GetAsync<int>(key),
             async () => (await store.GetRecordAsync<int>(key))!.Value,
             async () => (await store.GetAsync(key))!.Value.Span[0] - '0',
-            async () => (await store.RangeAsync(KeyRange.Single(key))).Pairs[0].Value.Span[0] - '0',
+            async () => (await store.RangeAsync(KeyRange.Single(key))).KeyValues[0].Value.Span[0] - '0',
             async () => await map.GetAsync("k"),
             async () => (await map.GetRecordAsync("k"))!.Value,
-            async () => (await map.All().FirstAsync())!.Value,
+            async () => (await map.All().FirstOrDefaultAsync())!.Value,
         ];
 
         await store.CommitAsync(async t =>

@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Apply;
 using NUnit.Framework;
-using static Loom.Store.Conditions;
+using static Loom.LowLevel.Conditions;
 using static Loom.Store.Tests.Records.Shop;
 
 namespace Loom.Store.Tests.Records;
@@ -127,7 +127,7 @@ internal sealed class HotKeyTests : HotKeyFixture
     {
         int sent = 0;
         Hold(() => sent++);
-        Task add = Store.AddAsync("n", 1).AsTask(),
+        Task add = Store.IncrementAsync("n", 1).AsTask(),
             put = Store.PutAsync("n", 100).AsTask();
         Assert.That(sent, Is.EqualTo(1), "the addition may still have to read its key from the disk");
         Held.SetResult();
@@ -239,7 +239,7 @@ internal sealed class HotKeyTests : HotKeyFixture
         Task first = Increment(),
             second = Increment(),
             lost = fenced.UpdateAsync<int>("n", old => old + 10).AsTask(),
-            lostSum = fenced.AddAsync("n", 100).AsTask();
+            lostSum = fenced.IncrementAsync("n", 100).AsTask();
         Held.SetResult();
 
         await Task.WhenAll(first, second);
@@ -255,7 +255,7 @@ internal sealed class HotKeyTests : HotKeyFixture
         Node.Deduplicates = deduplicates;
         int sent = 0;
         long before = Hold(() => sent++);
-        Task<long>[] sums = [.. Enumerable.Range(0, 100).Select(_ => Store.AddAsync("n", 1).AsTask())];
+        Task<long>[] sums = [.. Enumerable.Range(0, 100).Select(_ => Store.IncrementAsync("n", 1).AsTask())];
         Assert.That(sent, Is.EqualTo(100));
         Held.SetResult();
 
@@ -268,16 +268,16 @@ internal sealed class HotKeyTests : HotKeyFixture
     public async Task An_addition_to_text_or_beyond_a_long_changes_nothing()
     {
         await Store.PutAsync("text", "12 apples");
-        Assert.That(await Store.AddAsync("n", long.MinValue), Is.EqualTo(long.MinValue));
+        Assert.That(await Store.IncrementAsync("n", long.MinValue), Is.EqualTo(long.MinValue));
         long revision = Store.Status.Revision.Number;
 
-        Assert.That(async () => await Store.AddAsync("n", -1), Throws.TypeOf<OverflowException>());
+        Assert.That(async () => await Store.IncrementAsync("n", -1), Throws.TypeOf<OverflowException>());
         Assert.That(
-            async () => await Store.AddAsync("text", 1),
+            async () => await Store.IncrementAsync("text", 1),
             Refused(LoomErrorCode.UnreadableRecord).And.Message.Contains("text")
         );
         Assert.That(Store.Status.Revision.Number, Is.EqualTo(revision));
-        Assert.That(await Store.AddAsync("n", long.MaxValue), Is.EqualTo(-1), "the advice: add less");
+        Assert.That(await Store.IncrementAsync("n", long.MaxValue), Is.EqualTo(-1), "the advice: add less");
     }
 
     [Test]

@@ -42,7 +42,7 @@ internal sealed class IndexValueTests
             "m/i/t/2026-01-01T12:00:00.0000000Z\0\u0001\0k",
         ];
         Assert.That(store.RawKeys("m/i/"), Is.EqualTo(expected));
-        Assert.That(await byTime.WithFirst(Noon, null).KeysAsync(), Is.EqualTo(new[] { "k" }));
+        Assert.That(await byTime.WithLeadingParts(Noon, null).KeysAsync(), Is.EqualTo(new[] { "k" }));
     }
 
     [Test]

@@ -93,7 +93,7 @@ internal sealed class KeyOrderTests
             async () =>
                 await update
                     .RunAsync(
-                        (TransactionBuilder t) =>
+                        (LoomTransaction t) =>
                         {
                             t.Put("a", 1);
                         },

@@ -21,18 +21,18 @@ internal sealed class LoomIndexTests
         Assert.That(store.Status.Revision.Number, Is.GreaterThan(50));
         for (Revision at = new(1); at <= store.Status.Revision; at = at.Next)
         {
-            IReadOnlyList<LoomRecord<int, User>> all = (await users.Map.All().At(at).PageAsync(100)).Records;
+            IReadOnlyList<LoomRecord<int, User>> all = (await users.Map.All().AtRevision(at).ToPageAsync(100)).Records;
             LoomRecord<int, User>[] mailed =
             [
                 .. all.Where(r => r.Value.Email is not null).OrderBy(r => r.Value.Email, StringComparer.Ordinal),
             ];
             Assert.That(
-                (await users.ByAge.All().At(at).PageAsync(100)).Records,
+                (await users.ByAge.All().AtRevision(at).ToPageAsync(100)).Records,
                 Is.EqualTo(all.OrderBy(r => r.Value.Age))
             );
-            Assert.That((await users.ByEmail.All().At(at).PageAsync(100)).Records, Is.EqualTo(mailed));
-            Assert.That(await users.ByAge.All().At(at).CountAsync(), Is.EqualTo(all.Count));
-            Assert.That(await users.ByEmail.All().At(at).CountAsync(), Is.EqualTo(mailed.Length));
+            Assert.That((await users.ByEmail.All().AtRevision(at).ToPageAsync(100)).Records, Is.EqualTo(mailed));
+            Assert.That(await users.ByAge.All().AtRevision(at).CountAsync(), Is.EqualTo(all.Count));
+            Assert.That(await users.ByEmail.All().AtRevision(at).CountAsync(), Is.EqualTo(mailed.Length));
         }
 
         for (int key = 0; key < 4; key++)

@@ -90,17 +90,17 @@ internal sealed class LoomMapTests
         }
 
         await new LoomMap<int, int>(store, "m/other").PutAsync(1, 100);
-        Assert.That(await map.WithFirst("a").KeysAsync(), Is.EqualTo(keys[..2]));
-        Assert.That(await map.WithFirst("a", 2).KeysAsync(), Is.EqualTo(keys[1..2]));
+        Assert.That(await map.WithLeadingParts("a").KeysAsync(), Is.EqualTo(keys[..2]));
+        Assert.That(await map.WithLeadingParts("a", 2).KeysAsync(), Is.EqualTo(keys[1..2]));
         Assert.That(await map.WithPrefix("a").KeysAsync(), Is.EqualTo(keys[..4]));
         Assert.That(await map.From(keys[1]).KeysAsync(), Is.EqualTo(keys[1..]));
         Assert.That(await map.Before(keys[1]).KeysAsync(), Is.EqualTo(keys[..1]));
         Assert.That(await map.Between(keys[1], keys[3]).KeysAsync(), Is.EqualTo(keys[1..3]));
-        Assert.That((await map.All().Descending().FirstAsync())!.Key, Is.EqualTo(keys[4]));
+        Assert.That((await map.All().Descending().FirstOrDefaultAsync())!.Key, Is.EqualTo(keys[4]));
 
         Revision then = await store.ReadBarrierAsync();
         await map.PutAsync(("c", 0), 50);
-        LoomQuery<(string, long), int> old = map.All().At(then),
+        LoomQuery<(string, long), int> old = map.All().AtRevision(then),
             none = map.Between(keys[3], keys[1]);
         Assert.That((await old.CountAsync(), await old.SumAsync(n => n)), Is.EqualTo((5, 4)));
         Assert.That((await old.MaxAsync(n => n), await old.MinAsync(n => n)), Is.EqualTo((2, -1)));
@@ -127,20 +127,20 @@ internal sealed class LoomMapTests
         });
         Assert.That(sum, Is.EqualTo(300));
 
-        LoomPage<int, int> first = await query.PageAsync(100);
+        LoomPage<int, int> first = await query.ToPageAsync(100);
         await map.DeleteAsync(150);
-        LoomPage<int, int> second = await query.PageAsync(100, first.Next);
-        LoomPage<int, int> third = await query.PageAsync(100, second.Next);
+        LoomPage<int, int> second = await query.ToPageAsync(100, first.NextCursor);
+        LoomPage<int, int> third = await query.ToPageAsync(100, second.NextCursor);
         Assert.That(
             first.Records.Concat(second.Records).Concat(third.Records).Select(record => record.Key),
             Is.EqualTo(Enumerable.Range(0, 300).Select(i => descending ? 299 - i : i))
         );
-        Assert.That((third.Next, third.Revision), Is.EqualTo(((string?)null, first.Revision)));
+        Assert.That((third.NextCursor, third.Revision), Is.EqualTo(((string?)null, first.Revision)));
 
-        Assert.That(async () => await map.Between(120, 130).PageAsync(1, first.Next), Throws.ArgumentException);
-        Assert.That(async () => await query.PageAsync(1, "no cursor!"), Throws.ArgumentException);
+        Assert.That(async () => await map.Between(120, 130).ToPageAsync(1, first.NextCursor), Throws.ArgumentException);
+        Assert.That(async () => await query.ToPageAsync(1, "no cursor!"), Throws.ArgumentException);
         await store.Maintenance.CompactAsync(store.Status.Revision);
-        Assert.That(async () => await query.PageAsync(1, first.Next), Refused(LoomErrorCode.Compacted));
+        Assert.That(async () => await query.ToPageAsync(1, first.NextCursor), Refused(LoomErrorCode.Compacted));
     }
 
     [Test]
@@ -212,7 +212,7 @@ internal sealed class LoomMapTests
         await store.Auth.GrantRoleAsync("ann", "team");
         await store.Auth.EnableAsync();
         await store.PutAsync("secret", 1, TimeSpan.FromDays(1));
-        ILoomReplica ann = store.As(LoomIdentity.OfUser("ann"));
+        ILoomReplica ann = store.As(LoomIdentity.FromUser("ann"));
         LoomMap<int, string> map = new(ann, "m");
         LoomIndex<int, int, string> byLength = map.AddIndex("length", text => text.Length, unique: true);
         map.SetVersion(2, (_, _) => "");
@@ -237,7 +237,7 @@ internal sealed class LoomMapTests
         Assert.That(() => new LoomMap<double, int>(store, "m"), Throws.TypeOf<NotSupportedException>());
         Assert.That(() => new LoomMap<int, int>(store, "m/r"), Throws.ArgumentException);
         Assert.That(() => map.Get((1, null!)), Throws.ArgumentException);
-        Assert.That(() => map.WithFirst("1"), Throws.ArgumentException);
+        Assert.That(() => map.WithLeadingParts("1"), Throws.ArgumentException);
         Assert.That(() => map.WithPrefix("1"), Throws.InvalidOperationException);
         await map.PutAsync((1, ""), 1);
         Assert.That(() => map.AddIndex("late", n => n), Throws.InvalidOperationException);

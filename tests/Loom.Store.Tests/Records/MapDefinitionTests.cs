@@ -211,7 +211,7 @@ internal sealed class MapDefinitionTests
             calls.Where(call => !call.StartsWith("get_", StringComparison.Ordinal)),
             Is.EqualTo(new[] { nameof(store.TransactAsync) })
         );
-        Assert.That(store.Range(new RangeQuery(KeyRange.All)).Count, Is.EqualTo(1));
+        Assert.That(store.Range(new RangeQuery(KeyRange.All)).TotalCount, Is.EqualTo(1));
     }
 
     internal static LoomMap<int, User> Plain(ILoomStore store) => new(store, "m");

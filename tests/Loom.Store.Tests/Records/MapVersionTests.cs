@@ -23,7 +23,7 @@ internal sealed class MapVersionTests
         await store.CommitAsync(async t => inCommit = await t.GetAsync(map, 1));
         await using IAsyncEnumerator<LoomChange<int, User>> watch = map.WatchAsync(at).GetAsyncEnumerator();
         await watch.MoveNextAsync();
-        User? indexed = (await byMonths.EqualTo(24).FirstAsync())?.Value;
+        User? indexed = (await byMonths.EqualTo(24).FirstOrDefaultAsync())?.Value;
         Assert.That(new[] { map.Get(1), inCommit, watch.Current.Value, indexed }, Is.All.EqualTo(months));
         Assert.That(Plain(store).GetRecord(1), Is.EqualTo(new LoomRecord<int, User>(1, years, at)));
 
@@ -88,7 +88,7 @@ internal sealed class MapVersionTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomMap<int, User> between = Second(store);
-        between.KeepWriting(1, LoomSerializer.Json<User>(), user => user with { Age = user.Age / 12 });
+        between.KeepWritingVersion(1, LoomSerializer.Json<User>(), user => user with { Age = user.Age / 12 });
         await store.PutAsync("m/r/00000000000000000001", """{"Email":null,"Age":1,"Unknown":7}""");
         await between.UpdateAsync(1, old => old! with { Age = old.Age + 12 });
         await between.PutAsync(2, new User(null, 36));
@@ -96,7 +96,7 @@ internal sealed class MapVersionTests
         Assert.That(store.Get<string>("m/r/00000000000000000001"), Does.Contain("\"Unknown\":7"));
         Assert.That(
             async () => await between.PutAsync(2, new User(null, 37)),
-            Throws.TypeOf<NotSupportedException>().With.Message.Contains("KeepWriting")
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("KeepWritingVersion")
         );
 
         await Second(store).UpdateAsync(1, old => old! with { Age = 25 });
@@ -104,7 +104,7 @@ internal sealed class MapVersionTests
         Assert.That(Second(store).Get(1)!.Age, Is.EqualTo(26), "a record never goes back");
         Assert.That(store.Get("m/r/00000000000000000001")!.Value.Span.IndexOf("Unknown"u8), Is.Negative);
         Assert.That(
-            () => Plain(store).KeepWriting(1, LoomSerializer.Json<User>(), user => user),
+            () => Plain(store).KeepWritingVersion(1, LoomSerializer.Json<User>(), user => user),
             Throws.InvalidOperationException
         );
     }

@@ -19,7 +19,7 @@ internal sealed partial class RecordsSampleTests
         Item? apple = store.Get<Item>("stock/apple"); // this replica, now; null if the key is missing
 
         await store.UpdateAsync<Item>("stock/apple", old => old! with { Count = old.Count - 1 }, ct);
-        long visits = await store.AddAsync("visits", 1, ct);
+        long visits = await store.IncrementAsync("visits", 1, ct);
         long id = await store.NextIdAsync("ids/order", ct);
         await store.PutAsync("session/7", "ann", TimeSpan.FromMinutes(20), ct);
         // end
@@ -31,7 +31,7 @@ internal sealed partial class RecordsSampleTests
 
         Revision at = await orders.PutAsync(id, new Order("ann", 12.50m), ct);
         await orders.UpdateAsync(id, old => old! with { Invoice = "2026-001" }, ct);
-        LoomRecord<long, Order>? billed = await byInvoice.EqualTo("2026-001").FirstAsync(ct);
+        LoomRecord<long, Order>? billed = await byInvoice.EqualTo("2026-001").FirstOrDefaultAsync(ct);
         // end
 
         // sample: commit
@@ -56,10 +56,10 @@ internal sealed partial class RecordsSampleTests
         // end
 
         // sample: query
-        LoomPage<long, Order> page = await orders.From(1).PageAsync(limit: 1, cursor: null, ct);
-        LoomPage<long, Order> second = await orders.From(1).PageAsync(limit: 1, page.Next, ct);
+        LoomPage<long, Order> page = await orders.From(1).ToPageAsync(limit: 1, cursor: null, ct);
+        LoomPage<long, Order> second = await orders.From(1).ToPageAsync(limit: 1, page.NextCursor, ct);
 
-        LoomQuery<long, Order> ofAnn = byCustomer.EqualTo("ann").At(await store.ReadBarrierAsync(ct));
+        LoomQuery<long, Order> ofAnn = byCustomer.EqualTo("ann").AtRevision(await store.ReadBarrierAsync(ct));
         long count = await ofAnn.CountAsync(ct); // all three at the same revision
         decimal sum = await ofAnn.SumAsync(order => order.Total, ct);
         decimal? largest = await ofAnn.MaxAsync(order => order.Total, ct);
@@ -75,8 +75,8 @@ internal sealed partial class RecordsSampleTests
 
         // sample: fence
         await using LockHandle hold = await new LoomLock(store, "billing").AcquireAsync(ct);
-        await hold.Store.AddAsync("invoices", 1, ct);
-        await orders.Under(hold.Store).UpdateAsync(next, old => old! with { Invoice = "2026-002" }, ct);
+        await hold.Fenced.IncrementAsync("invoices", 1, ct);
+        await orders.WithFence(hold.Fenced).UpdateAsync(next, old => old! with { Invoice = "2026-002" }, ct);
         // end
 
         // sample: serializers
@@ -90,7 +90,7 @@ internal sealed partial class RecordsSampleTests
         LoomMap<string, Item> pantry = new(store, "pantry");
         ILoomSerializer<Item> first = LoomSerializer.Json<Item>();
         pantry.SetVersion(2, (version, bytes) => FromDozens(first.Deserialize(bytes)));
-        pantry.KeepWriting(1, first, item => item with { Count = item.Count / 12 }); // only in stage 1
+        pantry.KeepWritingVersion(1, first, item => item with { Count = item.Count / 12 }); // only in stage 1
 
         static Item FromDozens(Item old) => old with { Count = 12 * old.Count }; // version 1 counted dozens
         // end

@@ -22,7 +22,7 @@ internal sealed class SharedStateTests
         List<long> ids = [];
         for (int request = 0; request < 200; request++)
         {
-            ILoomStore view = store.As(LoomIdentity.OfUser("ann"));
+            ILoomStore view = store.As(LoomIdentity.FromUser("ann"));
             await view.PutAsync($"ann/{request}", 1, Day);
             ids.Add(await view.NextIdAsync("ann/ids"));
         }
@@ -37,14 +37,14 @@ internal sealed class SharedStateTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await EnableUsersAsync(store);
-        ILoomStore Of(string user) => store.As(LoomIdentity.OfUser(user));
+        ILoomStore Of(string user) => store.As(LoomIdentity.FromUser(user));
         await Of("ann").PutAsync("ann/a", 1, Day);
         await Of("bob").PutAsync("bob/a", 1, Day);
         await Of("ann").NextIdAsync("ann/ids");
 
         Assert.That(async () => await Of("bob").NextIdAsync("ann/ids"), Refused(LoomErrorCode.PermissionDenied));
         Assert.That(
-            async () => await store.As(LoomIdentity.OfToken("wrong.1")).NextIdAsync("ann/ids"),
+            async () => await store.As(LoomIdentity.FromToken("wrong.1")).NextIdAsync("ann/ids"),
             Refused(LoomErrorCode.InvalidToken)
         );
         await store.Auth.RevokeRoleAsync("ann", "ann");

@@ -45,7 +45,7 @@ internal static class Shop
         [
             .. store
                 .Range(new RangeQuery(KeyRange.Prefix(prefix)))
-                .Pairs.Select(p => Encoding.UTF8.GetString(p.Key.Span))
+                .KeyValues.Select(p => Encoding.UTF8.GetString(p.Key.Span))
                 .Where(key => key.Split('/')[^1] is not (".definition" or ".checked")),
         ];
 
@@ -148,7 +148,7 @@ internal class OtherProcess : DispatchProxy
                         Revision = new Revision(BehindAt),
                     }
                 )
-                .Pairs.SingleOrDefault()
+                .KeyValues.SingleOrDefault()
             : targetMethod.Invoke(store, BindingFlags.DoNotWrapExceptions, null, args, null);
     }
 }

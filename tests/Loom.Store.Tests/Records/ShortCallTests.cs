@@ -50,7 +50,7 @@ internal sealed class ShortCallTests
         await store.PutAsync("segment", new ArraySegment<byte>([7, 0, 255], 1, 2));
 
         RangeResult all = await store.RangeAsync(KeyRange.From("a"));
-        Assert.That(all.Pairs.Select(pair => pair.Value.ToArray()), Is.EqualTo(Enumerable.Repeat(value, 4)));
+        Assert.That(all.KeyValues.Select(pair => pair.Value.ToArray()), Is.EqualTo(Enumerable.Repeat(value, 4)));
     }
 
     [Test]
@@ -61,7 +61,7 @@ internal sealed class ShortCallTests
         await store.PutAsync("k", 2);
 
         Assert.That((await FirstAsync(store.WatchAsync<int>("k", first))).Value, Is.EqualTo(2));
-        Assert.That((await FirstAsync(store.WatchAsync(Key, first))).Events[0].Pair.Key.ToArray(), Is.EqualTo(Key));
+        Assert.That((await FirstAsync(store.WatchAsync(Key, first))).Events[0].KeyValue.Key.ToArray(), Is.EqualTo(Key));
         Assert.That((await store.DeleteAsync(Key), await store.DeleteAsync(Key)), Is.EqualTo((true, false)));
         await store.CommitAsync(t => t.Delete(Key));
         Assert.That(store.RawKeys(), Is.EqualTo(["k/1"]));
@@ -76,7 +76,7 @@ internal sealed class ShortCallTests
         LeaseGrant lease = await store.Leases.GrantAsync(TimeSpan.FromHours(1));
         await using (LockHandle held = await new LoomLock(store, "lock").AcquireAsync())
         {
-            await held.Store.PutAsync("item", new Item("apple", 1), lease.Id);
+            await held.Fenced.PutAsync("item", new Item("apple", 1), lease.Id);
         }
 
         Revision at = await users.PutAsync(1, new User("ann", 30), lease.Id);
@@ -126,7 +126,7 @@ internal sealed class ShortCallTests
         );
 
     [TestCase(LoomErrorCode.NoQuorum, WriteOutcome.NotApplied, true)]
-    [TestCase(LoomErrorCode.StateAwaited, WriteOutcome.NotApplied, true)]
+    [TestCase(LoomErrorCode.NotInitialized, WriteOutcome.NotApplied, true)]
     [TestCase(LoomErrorCode.NoQuorum, WriteOutcome.Unknown, false)]
     [TestCase(LoomErrorCode.NoSpace, WriteOutcome.Unknown, false)]
     [TestCase(LoomErrorCode.NoSpace, WriteOutcome.NotApplied, false)]

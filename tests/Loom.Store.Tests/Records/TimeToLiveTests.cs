@@ -24,7 +24,7 @@ internal sealed class TimeToLiveTests
         await map.PutAsync(2, new User("b", 1), Day);
         await map.PutAsync(2, new User("b", 1));
         await store.PutAsync("n", 1, Day);
-        await store.AddAsync("n", 1);
+        await store.IncrementAsync("n", 1);
 
         await store.PassAsync(node, Day);
         Assert.That((map.Get(1), store.Get<int>("n")), Is.EqualTo((large with { Age = 2 }, 2)));
@@ -81,7 +81,7 @@ internal sealed class TimeToLiveTests
         await store.Auth.GrantPermissionAsync("own", new(PermissionKind.ReadWrite, KeyRange.Prefix("own/")));
         await store.Auth.GrantRoleAsync("ann", "own");
         await store.Auth.EnableAsync();
-        await using ILoomStore ann = store.As(LoomIdentity.OfUser("ann"));
+        await using ILoomStore ann = store.As(LoomIdentity.FromUser("ann"));
         await store.PutAsync("secret", 1, Day);
         await new LoomMap<int, int>(store, "secrets").PutAsync(1, 1, Day);
 
@@ -93,7 +93,7 @@ internal sealed class TimeToLiveTests
         else
         {
             await store.PutAsync("own/n", 1, Day);
-            Assert.That(await ann.AddAsync("own/n", 1), Is.EqualTo(2));
+            Assert.That(await ann.IncrementAsync("own/n", 1), Is.EqualTo(2));
         }
 
         await store.PassAsync(node, Day * 2);

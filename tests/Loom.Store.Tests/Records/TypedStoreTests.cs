@@ -46,8 +46,8 @@ internal sealed class TypedStoreTests
             () => store.Get<Item>("text"),
             Refused(LoomErrorCode.UnreadableRecord).And.Message.Contains("'text'")
         );
-        Assert.That(async () => await store.AddAsync("text", 1), Refused(LoomErrorCode.UnreadableRecord));
-        Assert.That(async () => await store.AddAsync("most", 1), Throws.TypeOf<OverflowException>());
+        Assert.That(async () => await store.IncrementAsync("text", 1), Refused(LoomErrorCode.UnreadableRecord));
+        Assert.That(async () => await store.IncrementAsync("most", 1), Throws.TypeOf<OverflowException>());
         Assert.That(async () => await store.PutAsync("a", (Item?)null), Throws.ArgumentNullException);
         Assert.That(async () => await store.PutAsync("\ud800", 1), Throws.InstanceOf<ArgumentException>());
         Assert.That(async () => await store.PutAsync("a", 1, TimeSpan.Zero), Throws.InstanceOf<ArgumentException>());
@@ -108,14 +108,14 @@ internal sealed class TypedStoreTests
             async () => await fence.PutAsync("a", 1),
             async () => await fence.PutAsync("b", 1, TimeSpan.FromDays(1)),
             async () => await fence.UpdateAsync<int>("a", old => old + 1),
-            async () => await fence.AddAsync("a", 1),
+            async () => await fence.IncrementAsync("a", 1),
             async () => await fence.DeleteAsync("b"),
             async () => await fence.CommitAsync(t => t.Put(indexed, 1, new User("a", 1))),
-            async () => await indexed.Under(fence).PutAsync(2, new User("b", 2, new string('x', 1000))),
-            async () => await indexed.Under(fence).UpdateAsync(1, _ => new User("a", 3)),
-            async () => await indexed.Under(fence).DeleteAsync(2),
-            async () => await plain.Under(fence).PutAsync(1, new User("a", 1)),
-            async () => await plain.Under(fence).DeleteAsync(1),
+            async () => await indexed.WithFence(fence).PutAsync(2, new User("b", 2, new string('x', 1000))),
+            async () => await indexed.WithFence(fence).UpdateAsync(1, _ => new User("a", 3)),
+            async () => await indexed.WithFence(fence).DeleteAsync(2),
+            async () => await plain.WithFence(fence).PutAsync(1, new User("a", 1)),
+            async () => await plain.WithFence(fence).DeleteAsync(1),
         ];
         foreach (Func<Task> write in writes)
         {

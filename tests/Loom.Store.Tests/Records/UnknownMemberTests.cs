@@ -35,7 +35,7 @@ public sealed partial class UnknownMemberTests
         ["plain get and two puts"] = async (store, map) =>
             await store.CommitAsync(t => t.Put(map, "k", map.Get("k")!).Put(map, "k", Grow(map.Get("k")))),
         ["query and put"] = async (store, map) =>
-            await store.CommitAsync(async t => t.Put(map, "k", Grow((await map.All().FirstAsync())!.Value))),
+            await store.CommitAsync(async t => t.Put(map, "k", Grow((await map.All().FirstOrDefaultAsync())!.Value))),
         ["commit, unchanged"] = async (store, map) =>
         {
             LoomRecord<string, Site> old = map.GetRecord("k")!;

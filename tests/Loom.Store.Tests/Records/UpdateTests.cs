@@ -76,9 +76,9 @@ internal sealed class UpdateTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         node.Deduplicates = deduplicates;
-        ILoomStore slow = BeforeFirstTransaction(store, async () => await store.AddAsync("n", 10));
+        ILoomStore slow = BeforeFirstTransaction(store, async () => await store.IncrementAsync("n", 10));
 
-        Assert.That(await slow.AddAsync("n", 1), Is.EqualTo(11));
+        Assert.That(await slow.IncrementAsync("n", 1), Is.EqualTo(11));
         Assert.That(store.Get<long>("n"), Is.EqualTo(11));
     }
 

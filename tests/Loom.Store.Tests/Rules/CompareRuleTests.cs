@@ -31,7 +31,7 @@ internal sealed class CompareRuleTests
                 ]
         )
         {
-            Compare condition = new(Big, target, CompareResult.Greater, number, default);
+            Compare condition = new(Big, target, CompareOperator.Greater, number, default);
             Assert.That(Transact(machine, Enumerable.Repeat(condition, 10)), Is.EqualTo(holds), $"{target} > {number}");
         }
 
@@ -41,12 +41,12 @@ internal sealed class CompareRuleTests
         ReadView view = machine.Current.View;
         Transact(machine, [], [.. Enumerable.Range(0, 100).Select(i => new PutOperation(Key(i), default))]);
         Assert.That(
-            CompareRule.Holds(new Compare(Big, CompareTarget.Version, CompareResult.Equal, 1, default), view),
+            CompareRule.Holds(new Compare(Big, CompareTarget.Version, CompareOperator.Equal, 1, default), view),
             Is.True
         );
         Assert.That(
             CompareRule.Holds(
-                new Compare(Big, CompareTarget.Version, CompareResult.Equal, 1, default),
+                new Compare(Big, CompareTarget.Version, CompareOperator.Equal, 1, default),
                 machine.Current.View
             ),
             Is.False
@@ -59,13 +59,13 @@ internal sealed class CompareRuleTests
     {
         using LoomStateMachine machine = Open(out MemoryRecordStore records);
         Assert.That(
-            Transact(machine, [new Compare(Big, CompareTarget.Value, CompareResult.Equal, 0, "no"u8.ToArray())]),
+            Transact(machine, [new Compare(Big, CompareTarget.Value, CompareOperator.Equal, 0, "no"u8.ToArray())]),
             Is.False
         );
         Assert.That(records.Reads, Is.InRange(1, 256), "one page");
         long before = records.Reads;
         Assert.That(
-            Transact(machine, [new Compare(Big, CompareTarget.Value, CompareResult.Equal, 0, "value"u8.ToArray())]),
+            Transact(machine, [new Compare(Big, CompareTarget.Value, CompareOperator.Equal, 0, "value"u8.ToArray())]),
             Is.True
         );
         Assert.That(records.Reads - before, Is.EqualTo(Keys), "each once");
@@ -93,7 +93,7 @@ internal sealed class CompareRuleTests
         // A published state has no table of leases: its readers hold no writes up, and read the records.
         Assert.That(
             CompareRule.Holds(
-                new Compare(Big, CompareTarget.Lease, CompareResult.Equal, 7, default),
+                new Compare(Big, CompareTarget.Lease, CompareOperator.Equal, 7, default),
                 machine.Current.View
             ),
             Is.True
@@ -101,7 +101,7 @@ internal sealed class CompareRuleTests
         Assert.That(records.Reads, Is.EqualTo(Keys - 1));
 
         bool HaveLease(long lease) =>
-            Transact(machine, [new Compare(Big, CompareTarget.Lease, CompareResult.Equal, lease, default)]);
+            Transact(machine, [new Compare(Big, CompareTarget.Lease, CompareOperator.Equal, lease, default)]);
     }
 
     private static byte[] Key(int i) => System.Text.Encoding.UTF8.GetBytes($"big/{i:D4}");

@@ -50,7 +50,7 @@ internal sealed class ImportRuleTests
         }
 
         // From a member that has not heard of the import yet.
-        Assert.That(await CodeAsync(new PutCommand(new(A, A))), Is.EqualTo(LoomErrorCode.StateAwaited));
+        Assert.That(await CodeAsync(new PutCommand(new(A, A))), Is.EqualTo(LoomErrorCode.NotInitialized));
         Assert.That(store.Status.Warnings, Has.One.Contains("An import"));
 
         await ApplyAsync(new ImportFinish(1, 2, default));
@@ -111,7 +111,7 @@ internal sealed class ImportRuleTests
             new UserAddCommand("ann", default, false),
             new AuthSwitchCommand(true)
         );
-        LoomImport ann = store.As(LoomIdentity.OfUser("ann")).Import();
+        LoomImport ann = store.As(LoomIdentity.FromUser("ann")).Import();
         byte[] begin = CommandWriter.Encode(new ImportBegin(1, 1));
         LoomException? refusal = await Assert.CatchAsync<LoomException>(() => ann.ApplyAsync(begin, default).AsTask());
         Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.PermissionDenied));
@@ -121,7 +121,7 @@ internal sealed class ImportRuleTests
         refusal = await Assert.CatchAsync<LoomException>(() => ann.ApplyAsync(finish, default).AsTask());
         Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.PermissionDenied));
 
-        await store.As(LoomIdentity.OfUser("root")).Import().ApplyAsync(finish, default);
+        await store.As(LoomIdentity.FromUser("root")).Import().ApplyAsync(finish, default);
         AuthState joined = store.Replica.Machine.Current.Auth.State;
         Assert.That(joined.Users.Select(user => user.Name), Is.EqualTo(["ann", "bob", "root"]));
         Assert.That(joined.IsEnabled && joined.FindUser("root")!.IsRoot);

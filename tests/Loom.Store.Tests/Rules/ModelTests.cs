@@ -63,7 +63,7 @@ internal sealed class ModelTests
         Gen.Long[0, 6],
         Value,
         (range, target, result, number, value) =>
-            new Compare(range, (CompareTarget)target, (CompareResult)result, number, value)
+            new Compare(range, (CompareTarget)target, (CompareOperator)result, number, value)
     );
 
     internal static readonly Gen<Command> Any = Gen.Frequency(
@@ -71,15 +71,15 @@ internal sealed class ModelTests
                     new PutCommand(
                         new PutOperation(key, keep ? default : value)
                         {
-                            IgnoreValue = keep,
-                            PreviousValue = true,
+                            KeepValue = keep,
+                            IncludePrevious = true,
                             Lease = lease,
                         }
                     ))),
         (
             1,
             Gen.Select(Key, Value, (key, value) =>
-                (Command)new PutCommand(new PutOperation(key, value) { IgnoreLease = true })
+                (Command)new PutCommand(new PutOperation(key, value) { KeepLease = true })
             )
         ),
         (2, Gen.Select(Gen.Long[1, 3], Gen.Long[1, 6], (id, seconds) => (Command)new LeaseGrantCommand(id, seconds))),
@@ -229,13 +229,13 @@ internal sealed class ModelTests
                 );
                 if (result is not null)
                 {
-                    Assert.That(result.Pairs.Select(Text), Is.EqualTo(pairs.Select(Text)));
+                    Assert.That(result.KeyValues.Select(Text), Is.EqualTo(pairs.Select(Text)));
                     reads.Range(
                         new RangeQuery(range) { Revision = new Revision(revision), Limit = 1 },
                         out RangeResult? first
                     );
                     Assert.That(
-                        (first!.Count, first.More, first.Pairs.Count),
+                        (first!.TotalCount, first.HasMore, first.KeyValues.Count),
                         Is.EqualTo((pairs.Count, pairs.Count > 1, Math.Min(1, pairs.Count)))
                     );
                 }

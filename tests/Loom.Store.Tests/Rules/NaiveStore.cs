@@ -105,7 +105,7 @@ internal sealed class NaiveStore
             return LoomErrorCode.LeaseNotFound;
         }
 
-        if ((put.IgnoreValue || put.IgnoreLease) && !Now.ContainsKey(Text(put.Key)))
+        if ((put.KeepValue || put.KeepLease) && !Now.ContainsKey(Text(put.Key)))
         {
             return LoomErrorCode.KeyNotFound;
         }
@@ -220,11 +220,11 @@ internal sealed class NaiveStore
         state.TryGetValue(key, out KeyValue? old);
         state[key] = new KeyValue(
             put.Key,
-            put.IgnoreValue ? old!.Value : put.Value,
+            put.KeepValue ? old!.Value : put.Value,
             new Revision(old?.CreateRevision.Number ?? revision),
             new Revision(revision),
             (old?.Version ?? 0) + 1,
-            put.IgnoreLease ? old!.Lease : put.Lease
+            put.KeepLease ? old!.Lease : put.Lease
         );
         staged.Add(new WatchEvent(WatchEventKind.Put, state[key], Now.GetValueOrDefault(key)));
     }
@@ -256,12 +256,12 @@ internal sealed class NaiveStore
         List<KeyValue> pairs = [.. state.Where(pair => In(compare.Range, pair.Key)).Select(pair => pair.Value)];
         if (pairs.Count == 0)
         {
-            return compare.Target != CompareTarget.Value && Relates(compare.Result, 0L.CompareTo(compare.Number));
+            return compare.Target != CompareTarget.Value && Relates(compare.Operator, 0L.CompareTo(compare.Number));
         }
 
         return pairs.All(pair =>
             Relates(
-                compare.Result,
+                compare.Operator,
                 compare.Target switch
                 {
                     CompareTarget.Version => pair.Version.CompareTo(compare.Number),
@@ -274,12 +274,12 @@ internal sealed class NaiveStore
         );
     }
 
-    private static bool Relates(CompareResult result, int order) =>
+    private static bool Relates(CompareOperator result, int order) =>
         result switch
         {
-            CompareResult.Equal => order == 0,
-            CompareResult.Greater => order > 0,
-            CompareResult.Less => order < 0,
+            CompareOperator.Equal => order == 0,
+            CompareOperator.Greater => order > 0,
+            CompareOperator.Less => order < 0,
             _ => order != 0,
         };
 

@@ -69,14 +69,14 @@ internal sealed class RangeRuleTests
                         );
                         if (result is not null)
                         {
-                            Same(query, result, PlainRange.Run(query, all!.Pairs));
+                            Same(query, result, PlainRange.Run(query, all!.KeyValues));
                         }
                     }
 
                     Operation[] puts =
                     [
                         .. last.OfType<PutCommand>()
-                            .Where(put => put.Put is { Lease: 0, IgnoreValue: false, IgnoreLease: false })
+                            .Where(put => put.Put is { Lease: 0, KeepValue: false, KeepLease: false })
                             .Select(put => put.Put)
                             .DistinctBy(put => Convert.ToHexString(put.Key.Span)),
                     ];
@@ -97,7 +97,7 @@ internal sealed class RangeRuleTests
                         RangeResult inside = (
                             (RangeResult)((TransactionResult)applied.Result!).Results[puts.Length + i]
                         );
-                        Same(now[i], inside, ([.. after!.Pairs], after.More, after.Count));
+                        Same(now[i], inside, ([.. after!.KeyValues], after.HasMore, after.TotalCount));
                     }
                 },
                 iter: 150,
@@ -108,7 +108,7 @@ internal sealed class RangeRuleTests
     public void Keys_without_values_cost_no_record()
     {
         using LoomStateMachine machine = Open(out MemoryRecordStore records);
-        Assert.That(Range(machine, new RangeQuery(Big) { KeysOnly = true }).Pairs, Has.Count.EqualTo(Keys));
+        Assert.That(Range(machine, new RangeQuery(Big) { KeysOnly = true }).KeyValues, Has.Count.EqualTo(Keys));
         Assert.That(
             Range(
                 machine,
@@ -120,11 +120,11 @@ internal sealed class RangeRuleTests
                     Limit = 3,
                 }
             )
-                .Pairs[0]
+                .KeyValues[0]
                 .ModRevision.Number,
             Is.EqualTo(Keys + 1)
         );
-        Assert.That(Range(machine, new RangeQuery(Big) { CountOnly = true }).Count, Is.EqualTo(Keys));
+        Assert.That(Range(machine, new RangeQuery(Big) { CountOnly = true }).TotalCount, Is.EqualTo(Keys));
         Assert.That(records.Reads, Is.Zero);
     }
 
@@ -147,7 +147,7 @@ internal sealed class RangeRuleTests
                         SortOrder = SortOrder.Descend,
                         Limit = 2,
                     }
-                ).Pairs,
+                ).KeyValues,
                 Has.Count.EqualTo(2)
             );
             Assert.That(records.Reads - before, Is.EqualTo(2), $"{target}");
@@ -155,11 +155,12 @@ internal sealed class RangeRuleTests
 
         long filtered = records.Reads;
         Assert.That(
-            Range(machine, new RangeQuery(Big) { MinModRevision = new Revision(Keys) }).Pairs,
+            Range(machine, new RangeQuery(Big) { MinModRevision = new Revision(Keys) }).KeyValues,
             Has.Count.EqualTo(2)
         );
         Assert.That(
-            Range(machine, new RangeQuery(Big) { Limit = 5 }) is { More: true, Count: Keys, Pairs.Count: 5 },
+            Range(machine, new RangeQuery(Big) { Limit = 5 })
+                is { HasMore: true, TotalCount: Keys, KeyValues.Count: 5 },
             Is.True
         );
         Assert.That(records.Reads - filtered, Is.EqualTo(7));
@@ -178,7 +179,7 @@ internal sealed class RangeRuleTests
             reads.Range(query with { MaxBytes = refusal.Bytes }, out RangeResult? all),
             Is.EqualTo((LoomErrorCode)0)
         );
-        Assert.That(all!.Pairs, Has.Count.EqualTo(Keys));
+        Assert.That(all!.KeyValues, Has.Count.EqualTo(Keys));
         Assert.That(reads.Range(query with { Limit = 5 }, out _), Is.EqualTo((LoomErrorCode)0));
         Assert.That(
             reads.Range(query with { KeysOnly = true, MaxBytes = Keys * 500 }, out _),
@@ -265,7 +266,7 @@ internal sealed class RangeRuleTests
             reads.Range(query with { MaxBytes = refusal.Bytes }, out RangeResult? all),
             Is.EqualTo((LoomErrorCode)0)
         );
-        Assert.That(all!.Pairs, Has.Count.EqualTo(Many));
+        Assert.That(all!.KeyValues, Has.Count.EqualTo(Many));
     }
 
     // Most answers are a few small pairs. What is gathered to read them shows in memory first, and then in time.
@@ -301,8 +302,8 @@ internal sealed class RangeRuleTests
         (List<KeyValue> Pairs, bool More, long Count) expected
     )
     {
-        Assert.That(result.Pairs.Select(Text), Is.EqualTo(expected.Pairs.Select(Text)), query.ToString());
-        Assert.That((result.More, result.Count), Is.EqualTo((expected.More, expected.Count)), query.ToString());
+        Assert.That(result.KeyValues.Select(Text), Is.EqualTo(expected.Pairs.Select(Text)), query.ToString());
+        Assert.That((result.HasMore, result.TotalCount), Is.EqualTo((expected.More, expected.Count)), query.ToString());
     }
 
     private static string Text(KeyValue pair) =>

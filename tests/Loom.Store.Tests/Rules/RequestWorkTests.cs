@@ -26,14 +26,14 @@ internal sealed class RequestWorkTests
 
         Revision full = store.Status.Revision;
         long proposals = node.Proposals;
-        Compare values = new(Big, CompareTarget.Value, CompareResult.Equal, 0, value);
+        Compare values = new(Big, CompareTarget.Value, CompareOperator.Equal, 0, value);
         Operation put = new PutOperation(A, A);
         await RefusedAsync(new([values], [put], []));
         await RefusedAsync(new([], [put], [new RangeOperation(new RangeQuery(Big))]));
         await RefusedAsync(
-            new([], [new NestedOperation(new([], [new DeleteOperation(Big) { PreviousValues = true }], []))], [])
+            new([], [new NestedOperation(new([], [new DeleteOperation(Big) { IncludePrevious = true }], []))], [])
         );
-        await RefuseAsync(async () => await store.DeleteAsync(new DeleteOperation(Big) { PreviousValues = true }));
+        await RefuseAsync(async () => await store.DeleteAsync(new DeleteOperation(Big) { IncludePrevious = true }));
         Assert.That(node.Proposals, Is.EqualTo(proposals));
 
         await RefusedAsync(
@@ -67,7 +67,7 @@ internal sealed class RequestWorkTests
                             values with
                             {
                                 Target = CompareTarget.Mod,
-                                Result = CompareResult.Less,
+                                Operator = CompareOperator.Less,
                                 Number = first.Revision.Next.Number,
                             },
                         ],
@@ -84,7 +84,7 @@ internal sealed class RequestWorkTests
             (
                 await store.TransactAsync(
                     new Transaction(
-                        [values with { Target = CompareTarget.Version, Result = CompareResult.Greater }],
+                        [values with { Target = CompareTarget.Version, Operator = CompareOperator.Greater }],
                         [put, new RangeOperation(new RangeQuery(Big) { Limit = 3 })],
                         []
                     )
@@ -128,7 +128,7 @@ internal sealed class RequestWorkTests
             Has.Count.EqualTo(2)
         );
         Assert.That(
-            (await store.DeleteAsync(new DeleteOperation(Big) { PreviousValues = true })).Previous,
+            (await store.DeleteAsync(new DeleteOperation(Big) { IncludePrevious = true })).Previous,
             Has.Count.EqualTo(70)
         );
 
@@ -145,7 +145,7 @@ internal sealed class RequestWorkTests
         }
 
         long proposals = node.Proposals;
-        DeleteOperation delete = new(Big) { PreviousValues = true, MaxBytes = 10_000 };
+        DeleteOperation delete = new(Big) { IncludePrevious = true, MaxBytes = 10_000 };
         ResponseTooLargeException refusal = (
             await Assert.ThrowsAsync<ResponseTooLargeException>(async () => await store.DeleteAsync(delete))
         )!;
@@ -193,7 +193,7 @@ internal sealed class RequestWorkTests
         index.Publish();
         ReadView state = new(index, NoRecords.Instance, Count, -1);
         DeleteOperation delete = new(Big);
-        Compare versions = new(Big, CompareTarget.Version, CompareResult.Greater, 0, default);
+        Compare versions = new(Big, CompareTarget.Version, CompareOperator.Greater, 0, default);
         Assert.That(Allows([versions], delete), Is.True);
         Assert.That(Allows([versions], delete, delete), Is.False, "the second delete looks at each key again");
         Assert.That(Allows([versions, versions]), Is.False);
@@ -218,7 +218,7 @@ internal sealed class RequestWorkTests
         using MemoryRecordStore none = new();
         Operation gone = new RangeOperation(new RangeQuery(KeyRange.Prefix("a")) { Revision = new Revision(1) });
         Operation reads = new NestedOperation(
-            new([new Compare(Big, CompareTarget.Value, CompareResult.Equal, 0, A)], [new PutOperation(A, A)], [])
+            new([new Compare(Big, CompareTarget.Value, CompareOperator.Equal, 0, A)], [new PutOperation(A, A)], [])
         );
         ReadView state = new(index, none, 3, -1);
         Assert.That(RequestWork.Allows(new TransactionCommand(new([], [gone, reads], [])), state), Is.False);
@@ -237,7 +237,7 @@ internal sealed class RequestWorkTests
         {
             Assert.That(
                 (refusal.Code, refusal.Outcome),
-                Is.EqualTo((LoomErrorCode.TooMuchWork, WriteOutcome.NotApplied))
+                Is.EqualTo((LoomErrorCode.RequestTooExpensive, WriteOutcome.NotApplied))
             );
             return;
         }

@@ -372,10 +372,10 @@ internal sealed class SnapshotTests
                         {
                             local.Range(new RangeQuery(KeyRange.Prefix("k"u8.ToArray())), out RangeResult? result);
                             Assert.That(
-                                result!.Pairs.Select(p => p.ModRevision.Number).Distinct().Count(),
+                                result!.KeyValues.Select(p => p.ModRevision.Number).Distinct().Count(),
                                 Is.EqualTo(1)
                             );
-                            Assert.That(result.Pairs, Has.Count.EqualTo(20));
+                            Assert.That(result.KeyValues, Has.Count.EqualTo(20));
                             if (number == 0)
                             {
                                 local.Hash(0);

@@ -52,7 +52,7 @@ internal sealed class AuthRestartTests
         string token = (await live.Auth.AuthenticateAsync("ann", Password)).Text;
         CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
         await using LoomStore again = await LoomStore.OpenAsync(One("copy"));
-        ILoomStore ann = again.As(LoomIdentity.OfToken(token));
+        ILoomStore ann = again.As(LoomIdentity.FromToken(token));
         try
         {
             await ann.PutAsync(B("a/1"), B("v"));
@@ -90,7 +90,7 @@ internal sealed class AuthRestartTests
         Assert.That(
             (
                 await Assert.ThrowsAsync<LoomException>(async () =>
-                    await restored.As(LoomIdentity.OfToken(token)).GetAsync(B("a/1"), ReadConsistency.Linearizable)
+                    await restored.As(LoomIdentity.FromToken(token)).GetAsync(B("a/1"), ReadConsistency.Linearizable)
                 )
             )!.Code,
             Is.EqualTo(LoomErrorCode.InvalidToken)
@@ -117,7 +117,7 @@ internal sealed class AuthRestartTests
                     there = stores[(round + 1) % 3],
                     third = stores[(round + 2) % 3];
                 ILoomStore ann = there.As(
-                    LoomIdentity.OfToken((await here.Auth.AuthenticateAsync("ann", Password)).Text)
+                    LoomIdentity.FromToken((await here.Auth.AuthenticateAsync("ann", Password)).Text)
                 );
                 await ann.PutAsync(B("a/1"), B("v"));
                 await ann.GetAsync(B("a/1"), ReadConsistency.Local);
@@ -163,7 +163,7 @@ internal sealed class AuthRestartTests
         try
         {
             await FillAsync(stores[0]);
-            LoomIdentity ann = LoomIdentity.OfToken((await stores[0].Auth.AuthenticateAsync("ann", Password)).Text);
+            LoomIdentity ann = LoomIdentity.FromToken((await stores[0].Auth.AuthenticateAsync("ann", Password)).Text);
             for (long began = Environment.TickCount64; Environment.TickCount64 - began < 10_000; await Task.Delay(100))
             {
                 await stores[0].As(ann).GetAsync(B("a/1"), ReadConsistency.Local);
@@ -200,7 +200,7 @@ internal sealed class AuthRestartTests
         options.AuthTokenTimeToLive = copy.AuthTokenTimeToLive = TimeSpan.FromSeconds(10);
         await using LoomStore live = await LoomStore.OpenAsync(options);
         await FillAsync(live);
-        LoomIdentity ended = LoomIdentity.OfToken((await live.Auth.AuthenticateAsync("ann", Password)).Text);
+        LoomIdentity ended = LoomIdentity.FromToken((await live.Auth.AuthenticateAsync("ann", Password)).Text);
 
         // Each look renews the token. So the pause exceeds its time to live, the clocks' margin and one sweep.
         Assert.That(
@@ -211,7 +211,7 @@ internal sealed class AuthRestartTests
                 .EqualTo(LoomErrorCode.InvalidToken)
                 .After(60_000, 15_000)
         );
-        LoomIdentity alive = LoomIdentity.OfToken((await live.Auth.AuthenticateAsync("ann", Password)).Text);
+        LoomIdentity alive = LoomIdentity.FromToken((await live.Auth.AuthenticateAsync("ann", Password)).Text);
         CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
         await using LoomStore again = await LoomStore.OpenAsync(copy);
         await DeniedAsync(() => again.As(ended).PutAsync(B("a/1"), B("v")), LoomErrorCode.InvalidToken);
@@ -262,7 +262,7 @@ internal sealed class AuthRestartTests
         await store.Auth.GrantRoleAsync("ann", "r");
         await store.Auth.EnableAsync();
         await store.PutAsync(B("b"), B("1"));
-        await store.As(LoomIdentity.OfUser("ann")).Leases.GrantAsync(TimeSpan.FromDays(1), Lease);
+        await store.As(LoomIdentity.FromUser("ann")).Leases.GrantAsync(TimeSpan.FromDays(1), Lease);
         await store.Auth.DeleteUserAsync("gone");
     }
 
@@ -288,7 +288,7 @@ internal sealed class AuthRestartTests
             LoomErrorCode.AuthenticationRequired
         );
         await DeniedAsync(() => store.Auth.AuthenticateAsync("gone", Password), LoomErrorCode.AuthenticationFailed);
-        ILoomStore ann = store.As(LoomIdentity.OfToken((await store.Auth.AuthenticateAsync("ann", Password)).Text));
+        ILoomStore ann = store.As(LoomIdentity.FromToken((await store.Auth.AuthenticateAsync("ann", Password)).Text));
         Assert.That((await ann.GetAsync(B("b"), ReadConsistency.Linearizable))!.Value.ToArray(), Is.EqualTo(B("1")));
         await ann.PutAsync(B("a/1"), B("v"));
         await DeniedAsync(() => ann.PutAsync(B("b"), B("2")), LoomErrorCode.PermissionDenied);

@@ -80,7 +80,7 @@ internal sealed class LeaseRestartTests
 
         await store.PutAsync(Key('b'), Key('x'), lease: 2);
         await store.PutAsync(Key('c'), Key('x'));
-        await store.PutAsync(new PutOperation(Key('d'), Key('x')) { IgnoreLease = true });
+        await store.PutAsync(new PutOperation(Key('d'), Key('x')) { KeepLease = true });
         await store.DeleteAsync(KeyRange.Single(Key('e')));
         await store.DeleteAsync(KeyRange.Single(Key('f')));
         await store.PutAsync(Key('f'), Key('x'), lease: 2);
@@ -91,15 +91,21 @@ internal sealed class LeaseRestartTests
     private static async Task CheckAsync(LoomStore store)
     {
         Assert.That((await store.Leases.ListAsync()).Ids, Is.EqualTo(new long[] { 2, 1 }));
-        LeaseState first = await store.Leases.TimeToLiveAsync(1, keys: true);
-        LeaseState second = await store.Leases.TimeToLiveAsync(2, keys: true);
-        Assert.That((Keys(first), first.Granted.TotalSeconds), Is.EqualTo(("adgh", 500.0)));
-        Assert.That((Keys(second), second.Granted.TotalSeconds), Is.EqualTo(("bf", 100.0)));
+        LeaseState first = await store.Leases.GetAsync(1, keys: true);
+        LeaseState second = await store.Leases.GetAsync(2, keys: true);
+        Assert.That((Keys(first), first.TimeToLive.TotalSeconds), Is.EqualTo(("adgh", 500.0)));
+        Assert.That((Keys(second), second.TimeToLive.TotalSeconds), Is.EqualTo(("bf", 100.0)));
         Assert.That(first.Remaining.TotalSeconds, Is.InRange(400, 500));
         await store.Leases.RevokeAsync(1);
-        Assert.That(Keys(store.Range(new RangeQuery(KeyRange.All)).Pairs.Select(pair => pair.Key)), Is.EqualTo("bcf"));
+        Assert.That(
+            Keys(store.Range(new RangeQuery(KeyRange.All)).KeyValues.Select(pair => pair.Key)),
+            Is.EqualTo("bcf")
+        );
         await store.Leases.RevokeAsync(2);
-        Assert.That(Keys(store.Range(new RangeQuery(KeyRange.All)).Pairs.Select(pair => pair.Key)), Is.EqualTo("c"));
+        Assert.That(
+            Keys(store.Range(new RangeQuery(KeyRange.All)).KeyValues.Select(pair => pair.Key)),
+            Is.EqualTo("c")
+        );
     }
 
     private static string Keys(LeaseState state) => Keys(state.Keys);

@@ -55,7 +55,7 @@ internal sealed class ClusterRepairTests
         Assert.That(await ReadAsync(observer, 0), Is.EqualTo(Value(0)));
 
         Flip(FirstFile(cluster[0]), 1);
-        Compare same = new(KeyRange.Single(Key(1)), CompareTarget.Value, CompareResult.Equal, 0, Value(1));
+        Compare same = new(KeyRange.Single(Key(1)), CompareTarget.Value, CompareOperator.Equal, 0, Value(1));
         await RetryAsync(async () =>
             await cluster[1].TransactAsync(new([same], [new PutOperation(Key(Keys), Value(0))], []))
         );
@@ -76,7 +76,7 @@ internal sealed class ClusterRepairTests
         }
 
         LoomStore store = cluster[0];
-        Compare same = new(KeyRange.Single(Key(5)), CompareTarget.Value, CompareResult.Equal, 0, Value(5));
+        Compare same = new(KeyRange.Single(Key(5)), CompareTarget.Value, CompareOperator.Equal, 0, Value(5));
         LoomException refusal = (
             await Assert.CatchAsync<LoomException>(async () =>
                 await store.TransactAsync(new([same], [new PutOperation(Key(5), Value(0))], []))
@@ -102,7 +102,7 @@ internal sealed class ClusterRepairTests
         await RetryAsync(async () => await observer.ReadBarrierAsync());
         Array.ForEach([0, 1, 2], member => Flip(FirstFile(cluster[member]), 5));
 
-        Compare same = new(KeyRange.Single(Key(5)), CompareTarget.Value, CompareResult.Equal, 0, Value(5));
+        Compare same = new(KeyRange.Single(Key(5)), CompareTarget.Value, CompareOperator.Equal, 0, Value(5));
         Task writing = observer.TransactAsync(new([same], [new PutOperation(Key(Keys), Value(0))], [])).AsTask();
         await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 

@@ -111,5 +111,5 @@ internal sealed class ColdReadTests
         Assert.That(await store.UpdateAsync<int>("cold", old => old + store.Get<int>("cold")), Is.EqualTo(14));
     }
 
-    private static int NumberOf(RangeResult read) => read.Pairs[0].Value.Span[0] - '0';
+    private static int NumberOf(RangeResult read) => read.KeyValues[0].Value.Span[0] - '0';
 }

@@ -52,13 +52,13 @@ internal sealed class DamagedRecordTests
     [Test]
     public async Task A_write_whose_outcome_depends_on_it_is_refused_before_it_reaches_the_log()
     {
-        Transaction byValue = new([new(KeyRange.Single(Key), CompareTarget.Value, CompareResult.Equal)], [Other], []);
+        Transaction byValue = new([new(KeyRange.Single(Key), CompareTarget.Value, CompareOperator.Equal)], [Other], []);
         Transaction[] writes =
         [
             byValue,
-            new([new(KeyRange.Prefix("d"), CompareTarget.Value, CompareResult.Equal)], [], [Other]),
+            new([new(KeyRange.Prefix("d"), CompareTarget.Value, CompareOperator.Equal)], [], [Other]),
             new([], [new NestedOperation(byValue)], []),
-            new([], [new PutOperation(Key, default) { IgnoreLease = true }], []),
+            new([], [new PutOperation(Key, default) { KeepLease = true }], []),
         ];
         long revision = store.Status.Revision.Number;
         foreach (Transaction write in writes)
@@ -66,7 +66,7 @@ internal sealed class DamagedRecordTests
             await RequireRefusedAsync(() => store.TransactAsync(write).AsTask(), WriteOutcome.NotApplied);
         }
 
-        PutOperation keeping = new(Key, default) { IgnoreValue = true };
+        PutOperation keeping = new(Key, default) { KeepValue = true };
         await RequireRefusedAsync(() => store.PutAsync(keeping).AsTask(), WriteOutcome.NotApplied);
         Assert.That((await store.PutAsync(Other)).Revision.Number, Is.EqualTo(revision + 1));
     }
@@ -78,7 +78,7 @@ internal sealed class DamagedRecordTests
         Transaction[] writes =
         [
             new([], [Other, new RangeOperation(new(KeyRange.Single(Key)))], []),
-            new([], [Other, new PutOperation(Key, "new"u8.ToArray()) { PreviousValue = true }], []),
+            new([], [Other, new PutOperation(Key, "new"u8.ToArray()) { IncludePrevious = true }], []),
         ];
         foreach (Transaction write in writes)
         {
@@ -131,7 +131,7 @@ internal sealed class DamagedRecordTests
         store = await LoomStore.OpenAsync(options);
         Revision before = await store.PutAsync("before", "1");
         await store.TransactAsync(
-            new([new(KeyRange.Single(Key), CompareTarget.Value, CompareResult.NotEqual)], [Other], [])
+            new([new(KeyRange.Single(Key), CompareTarget.Value, CompareOperator.NotEqual)], [Other], [])
         );
         await store.DisposeAsync();
         Directory.Delete(records, recursive: true);

@@ -260,12 +260,12 @@ public sealed class FasterRecordStoreTests
         })!;
         Assert.Multiple(() =>
         {
-            Assert.That(error.Code, Is.EqualTo(LoomErrorCode.Failed));
+            Assert.That(error.Code, Is.EqualTo(LoomErrorCode.MemberFailed));
             Assert.That(error.Message, Does.Contain("hlog.log").And.Contain("No space left on device"));
             Assert.That(fault.Task.Wait(60_000) ? fault.Task.Result.Message : "", Does.Contain("No space left"));
             Assert.That(
                 Assert.Throws<LoomException>(() => store.TryRead(Key(1), out _))!.Code,
-                Is.EqualTo(LoomErrorCode.Failed)
+                Is.EqualTo(LoomErrorCode.MemberFailed)
             );
         });
     }

@@ -83,7 +83,7 @@ internal sealed class FenceTests
         Assert.That(() => live.BeginCheckpoint(), Throws.InstanceOf<TimeoutException>());
         Assert.That(
             () => live.Put(1),
-            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Failed)
+            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.MemberFailed)
         );
         leave.Set();
         reader.Join();

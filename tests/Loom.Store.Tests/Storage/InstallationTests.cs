@@ -187,7 +187,7 @@ internal sealed class InstallationTests
                 Throws
                     .TypeOf<LoomException>()
                     .With.Property("Code")
-                    .EqualTo(LoomErrorCode.StateAwaited)
+                    .EqualTo(LoomErrorCode.NotInitialized)
                     .And.Message.Contains("LOOM1026: This member has no data yet")
             );
         Refuses(() => reads.Get("k"u8.ToArray()));

@@ -68,7 +68,7 @@ internal sealed class OpenObstacleTests
         Assert.That(OpenProblem.Of(error) is not null, Is.EqualTo(isObstacle));
         Assert.That(
             OpenProblem.Of(
-                new LoomException(LoomErrorCode.Failed, "", WriteOutcome.Unknown, new IOException("read", error))
+                new LoomException(LoomErrorCode.MemberFailed, "", WriteOutcome.Unknown, new IOException("read", error))
             )
                 is not null,
             Is.EqualTo(isObstacle),

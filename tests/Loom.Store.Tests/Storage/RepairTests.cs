@@ -235,7 +235,7 @@ internal sealed class RepairTests
         using CheckpointDirectory own = Open();
         ReadOnlyMemory<byte>[] keeping =
         [
-            CommandWriter.Encode(new PutCommand(new(CheckpointDirectory.Key(0), default) { IgnoreValue = true })),
+            CommandWriter.Encode(new PutCommand(new(CheckpointDirectory.Key(0), default) { KeepValue = true })),
         ];
         Assert.That((own.Machine.TryReserve(keeping, out _), own.Machine.LacksData), Is.EqualTo((false, true)));
 

@@ -111,7 +111,10 @@ internal sealed class SpaceReclaimTests
                     new RangeQuery(new KeyRange(CheckpointDirectory.Key(0), CheckpointDirectory.Key(999_999))),
                     out RangeResult? all
                 );
-                Assert.That(all!.Pairs.Max(pair => pair.ModRevision.Number), Is.LessThanOrEqualTo(all.Revision.Number));
+                Assert.That(
+                    all!.KeyValues.Max(pair => pair.ModRevision.Number),
+                    Is.LessThanOrEqualTo(all.Revision.Number)
+                );
                 Interlocked.Increment(ref reads);
             }),
             Start(() =>
@@ -310,7 +313,7 @@ internal sealed class SpaceReclaimTests
                     new RangeQuery(new KeyRange(CheckpointDirectory.Key(key), CheckpointDirectory.Key(key + 50))),
                     out RangeResult? result
                 );
-                Assert.That(result!.Pairs, Has.Count.EqualTo(Math.Min(50, keys - key)));
+                Assert.That(result!.KeyValues, Has.Count.EqualTo(Math.Min(50, keys - key)));
             }
         }
         catch (Exception exception)

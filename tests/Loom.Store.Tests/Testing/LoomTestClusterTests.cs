@@ -65,10 +65,10 @@ internal sealed class LoomTestClusterTests
 
         Assert.That(() => dead.Read("a"), Throws.InstanceOf<LoomException>());
         await cluster.AdvanceAsync(Life - TimeSpan.FromTicks(1));
-        Assert.That(cluster[Other(killed)].Get(first.Token.Key), Is.Not.Null, "a crash gives nothing back");
+        Assert.That(cluster[Other(killed)].Get(first.FencingToken.Key), Is.Not.Null, "a crash gives nothing back");
         await cluster.AdvanceAsync(TimeSpan.FromTicks(1));
         await using LockHandle second = await waiter.WaitAsync(Texts.Timeout);
-        await second.Store.WriteAsync("a", "1");
+        await second.Fenced.WriteAsync("a", "1");
         Assert.That(cluster.Restart(killed).Read("a"), Is.EqualTo("1"));
     }
 
@@ -101,9 +101,9 @@ internal sealed class LoomTestClusterTests
         cluster.Cut("east");
 
         await cluster.AdvanceAsync(TimeSpan.FromSeconds(14));
-        Assert.That((east.Lost.IsCancellationRequested, cluster["west"].Claims("one")), Is.EqualTo((true, 1L)));
+        Assert.That((east.LostToken.IsCancellationRequested, cluster["west"].Claims("one")), Is.EqualTo((true, 1L)));
         await cluster.AdvanceAsync(TimeSpan.FromMinutes(5));
-        Assert.That((west.Lost.IsCancellationRequested, cluster["west"].Claims("one")), Is.EqualTo((false, 0L)));
+        Assert.That((west.LostToken.IsCancellationRequested, cluster["west"].Claims("one")), Is.EqualTo((false, 0L)));
     }
 
     [Test]

@@ -19,7 +19,7 @@ internal sealed class LoomTestStoreTests
         long lease = await test.Store.LeaseAsync("a", Life);
 
         await test.AdvanceAsync(TimeSpan.FromSeconds(5));
-        Assert.That((await test.Store.Leases.TimeToLiveAsync(lease)).Remaining, Is.EqualTo(TimeSpan.FromSeconds(10)));
+        Assert.That((await test.Store.Leases.GetAsync(lease)).Remaining, Is.EqualTo(TimeSpan.FromSeconds(10)));
         await test.AdvanceAsync(TimeSpan.FromSeconds(10) - Tick);
         Assert.That(test.Store.Read("a"), Is.EqualTo("here"));
         await test.AdvanceAsync(Tick);
@@ -42,7 +42,9 @@ internal sealed class LoomTestStoreTests
         while (ended.Count < 2 && await watch.MoveNextAsync().AsTask().WaitAsync(Texts.Timeout))
         {
             ended.AddRange(
-                watch.Current.Events.Select(e => (Encoding.UTF8.GetString(e.Pair.Key.Span), e.Pair.ModRevision.Number))
+                watch.Current.Events.Select(e =>
+                    (Encoding.UTF8.GetString(e.KeyValue.Key.Span), e.KeyValue.ModRevision.Number)
+                )
             );
         }
 
@@ -70,13 +72,13 @@ internal sealed class LoomTestStoreTests
         // The waiter is still on its way into the queue when the clock begins to move.
         await test.AdvanceAsync(TimeSpan.FromMinutes(30));
 
-        Assert.That(hold.Lost.IsCancellationRequested, Is.False, hold.LostReason);
-        await test.Store.GetAsync("a"u8.ToArray(), ReadConsistency.AtLeast(hold.Token.Revision.Next));
-        await hold.Store.WriteAsync("a", "1");
+        Assert.That(hold.LostToken.IsCancellationRequested, Is.False, hold.LostReason);
+        await test.Store.GetAsync("a"u8.ToArray(), ReadConsistency.AtLeast(hold.FencingToken.Revision.Next));
+        await hold.Fenced.WriteAsync("a", "1");
         Assert.That(waiter.IsCompleted, Is.False);
         await hold.DisposeAsync();
         await using LockHandle next = await waiter.WaitAsync(Texts.Timeout);
-        Assert.That(next.Token.Revision, Is.EqualTo(hold.Token.Revision.Next), "its first claim");
+        Assert.That(next.FencingToken.Revision, Is.EqualTo(hold.FencingToken.Revision.Next), "its first claim");
     }
 
     /// <summary>The code behind this clock's timers runs on other threads, so only the holder's brake stops the clock.</summary>
@@ -87,7 +89,7 @@ internal sealed class LoomTestStoreTests
         LoomLockOptions late = new() { TimeProvider = new LateTime(test.Time) };
         await using LockHandle hold = await new LoomLock(test.Store, "jobs", late).AcquireAsync();
         await test.AdvanceAsync(Life * 4);
-        Assert.That((hold.Lost.IsCancellationRequested, test.Store.Claims("jobs")), Is.EqualTo((false, 1L)));
+        Assert.That((hold.LostToken.IsCancellationRequested, test.Store.Claims("jobs")), Is.EqualTo((false, 1L)));
     }
 
     [Test]
@@ -102,7 +104,7 @@ internal sealed class LoomTestStoreTests
 
         Assert.That(() => worker.Store.WriteAsync("a", "1"), Throws.InstanceOf<LoomException>());
         await test.AdvanceAsync(Life - Tick);
-        Assert.That(dead.Lost.IsCancellationRequested);
+        Assert.That(dead.LostToken.IsCancellationRequested);
         await dead.DisposeAsync();
         Assert.That(test.Store.Claims("jobs"), Is.EqualTo(1));
         await test.AdvanceAsync(Tick);
@@ -120,12 +122,12 @@ internal sealed class LoomTestStoreTests
         await test.AdvanceAsync(TimeSpan.FromSeconds(12));
         await worker.ResumeAsync();
         await test.AdvanceAsync(Life * 2);
-        await hold.Store.WriteAsync("a", "in time");
+        await hold.Fenced.WriteAsync("a", "in time");
 
         worker.Pause();
         await test.AdvanceAsync(Life);
         await worker.ResumeAsync();
-        Assert.That(() => hold.Store.WriteAsync("a", "late"), Throws.InstanceOf<FenceLostException>());
+        Assert.That(() => hold.Fenced.WriteAsync("a", "late"), Throws.InstanceOf<FenceLostException>());
         Assert.That(test.Store.Read("a"), Is.EqualTo("in time"));
     }
 

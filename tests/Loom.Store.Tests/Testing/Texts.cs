@@ -26,5 +26,5 @@ internal static class Texts
 
     /// <summary>How many hold the lock of a name, or wait for it.</summary>
     public static long Claims(this ILoomReplica store, string name) =>
-        store.Range(new RangeQuery(KeyRange.Prefix(name + "/"))).Count;
+        store.Range(new RangeQuery(KeyRange.Prefix(name + "/"))).TotalCount;
 }

@@ -110,13 +110,13 @@ internal sealed class WriteReportTests
             async () =>
             {
                 await guarded.PutAsync(Bytes("secret"), new byte[1_000_000]);
-                return await AskAsync(LoomIdentity.OfUser("root"));
+                return await AskAsync(LoomIdentity.FromUser("root"));
             },
             slow => slow.Writes.Any(write => write.Key.Span.SequenceEqual("secret"u8))
         );
 
         SlowWrites ofAnn = await Wait.UntilAsync(
-            () => AskAsync(LoomIdentity.OfUser("ann")),
+            () => AskAsync(LoomIdentity.FromUser("ann")),
             slow => slow.Writes.Any(write => write.Operation == "put")
         );
         Assert.That(ofAnn.Writes.Select(write => write.Key.Length), Is.All.Zero);

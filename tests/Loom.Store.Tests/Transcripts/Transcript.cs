@@ -312,13 +312,13 @@ internal sealed class Transcript : IDisposable
             case DeleteResult delete:
                 return string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{indent}revision {delete.Revision} deleted {delete.Deleted}"
+                        $"{indent}revision {delete.Revision} deleted {delete.DeletedCount}"
                     ) + Previous(delete.Previous, indent);
             case RangeResult range:
-                string pairs = string.Concat(range.Pairs.Select(pair => $"\n{indent}  {Show(pair)}"));
+                string pairs = string.Concat(range.KeyValues.Select(pair => $"\n{indent}  {Show(pair)}"));
                 return string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{indent}revision {range.Revision} count {range.Count}{(range.More ? " more" : "")}"
+                        $"{indent}revision {range.Revision} count {range.TotalCount}{(range.HasMore ? " more" : "")}"
                     ) + pairs;
             case TransactionResult transaction:
                 return (indent.Length > 0 ? indent : $"revision {transaction.Revision} ")
@@ -412,13 +412,13 @@ internal sealed class Transcript : IDisposable
             "lease" => CompareTarget.Lease,
             _ => (CompareTarget)99,
         };
-        CompareResult result = words[3] switch
+        CompareOperator result = words[3] switch
         {
-            "=" => CompareResult.Equal,
-            ">" => CompareResult.Greater,
-            "<" => CompareResult.Less,
-            "!=" => CompareResult.NotEqual,
-            _ => (CompareResult)99,
+            "=" => CompareOperator.Equal,
+            ">" => CompareOperator.Greater,
+            "<" => CompareOperator.Less,
+            "!=" => CompareOperator.NotEqual,
+            _ => (CompareOperator)99,
         };
         return target == CompareTarget.Value
             ? new Compare(Range(words[2]), target, result, 0, Bytes(words[4]))
@@ -429,16 +429,16 @@ internal sealed class Transcript : IDisposable
         new(Bytes(words[1]), Bytes(words.Length > 2 && !IsOption(words[2]) ? words[2] : "\"\""))
         {
             Lease = Option(words, "lease"),
-            PreviousValue = words.Contains("prev"),
-            IgnoreValue = words.Contains("ignore-value"),
-            IgnoreLease = words.Contains("ignore-lease"),
+            IncludePrevious = words.Contains("prev"),
+            KeepValue = words.Contains("ignore-value"),
+            KeepLease = words.Contains("ignore-lease"),
         };
 
     private static bool IsOption(string word) =>
         word is "prev" or "ignore-value" or "ignore-lease" || word.StartsWith("lease=", StringComparison.Ordinal);
 
     private static DeleteOperation Delete(string[] words) =>
-        new(Range(words[1])) { PreviousValues = words.Contains("prev") };
+        new(Range(words[1])) { IncludePrevious = words.Contains("prev") };
 
     private static RangeQuery Query(string[] words)
     {

@@ -100,7 +100,7 @@ internal sealed class WatchHistoryTests
         }
 
         Assert.That(
-            found.Select(change => change.Plain.Pair.ModRevision.Number),
+            found.Select(change => change.Plain.KeyValue.ModRevision.Number),
             Is.EqualTo(isOwn ? Enumerable.Range(2, Count) : [])
         );
     }

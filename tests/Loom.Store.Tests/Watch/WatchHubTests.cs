@@ -121,7 +121,7 @@ internal sealed class WatchHubTests
         Assert.That(revision.TryNext(ref at, out ReadOnlyMemory<byte> first));
 
         System.Runtime.InteropServices.MemoryMarshal.TryGetArray(
-            revision.EventOf(first).Plain.Pair.Value,
+            revision.EventOf(first).Plain.KeyValue.Value,
             out ArraySegment<byte> kept
         );
         Assert.That((kept.Count, kept.Array!.Length < 100), Is.EqualTo((10, true)));
@@ -132,7 +132,7 @@ internal sealed class WatchHubTests
     public void A_previous_pair_stays_with_the_event_only_where_it_is_small(int length, bool stays)
     {
         Owner owner = new();
-        Watcher watcher = new(new WatchQuery(KeyRange.All) { PreviousValues = true }, owner);
+        Watcher watcher = new(new WatchQuery(KeyRange.All) { IncludePrevious = true }, owner);
         machine.Watches.Add(watcher);
         Put("a", length);
         Put("a", 1);
@@ -161,10 +161,10 @@ internal sealed class WatchHubTests
         {
             WatchBatch batch = new WatcherReader(machine.Watches).Read(late).Batch!;
             Assert.That(
-                batch.Events.Select(change => change.Pair.ModRevision.Number),
+                batch.Events.Select(change => change.KeyValue.ModRevision.Number),
                 Is.EqualTo(Enumerable.Range((int)through + 1, batch.Events.Count))
             );
-            Assert.That(batch.Events.Sum(change => change.Pair.Value.Length), Is.LessThanOrEqualTo(1 << 20));
+            Assert.That(batch.Events.Sum(change => change.KeyValue.Value.Length), Is.LessThanOrEqualTo(1 << 20));
             Assert.That(batch.Revision.Number, Is.EqualTo(through + batch.Events.Count));
             through = batch.Revision.Number;
         }

@@ -114,9 +114,9 @@ internal sealed class WatchModelTests
             new(plan.Ranges[random.Next(plan.Ranges.Length)])
             {
                 From = new Revision(random.Next(3) == 0 ? 0 : random.Next(1, (int)model.Revision + 4)),
-                Puts = random.Next(5) > 0,
-                Deletes = random.Next(5) > 0,
-                PreviousValues = random.Next(2) == 0,
+                IncludePuts = random.Next(5) > 0,
+                IncludeDeletes = random.Next(5) > 0,
+                IncludePrevious = random.Next(2) == 0,
             };
 
         /// <summary>Another replica has applied as much, or more; its state is installed over this one's.</summary>
@@ -251,7 +251,7 @@ internal sealed class WatchModelTests
         private void Check(WatchBatch batch, NaiveStore model)
         {
             Assert.That(batch.Revision.Number, Is.GreaterThan(through).And.LessThanOrEqualTo(model.Revision));
-            Assert.That(batch.Current.Number, Is.InRange(batch.Revision.Number, model.Revision));
+            Assert.That(batch.StoreRevision.Number, Is.InRange(batch.Revision.Number, model.Revision));
             List<WatchEvent> expected = Expected(model, through, batch.Revision.Number);
             List<WatchEvent> delivered = [.. batch.Events];
 
@@ -264,12 +264,12 @@ internal sealed class WatchModelTests
             for (int i = 0; i < delivered.Count; i++)
             {
                 bool mayBeGone =
-                    !watcher.Query.PreviousValues || expected[i].Pair.ModRevision.Number - 1 < model.Compacted;
+                    !watcher.Query.IncludePrevious || expected[i].KeyValue.ModRevision.Number - 1 < model.Compacted;
                 Assert.That(
                     Text(delivered[i].Previous),
                     Is.EqualTo(Text(expected[i].Previous)).Or.EqualTo(mayBeGone ? "" : Text(expected[i].Previous))
                 );
-                Assert.That(watcher.Query.PreviousValues || delivered[i].Previous is null, Is.True);
+                Assert.That(watcher.Query.IncludePrevious || delivered[i].Previous is null, Is.True);
             }
 
             through = batch.Revision.Number;
@@ -278,10 +278,10 @@ internal sealed class WatchModelTests
         private List<WatchEvent> Expected(NaiveStore model, long after, long upTo) =>
             [
                 .. model.Events.Where(change =>
-                    change.Pair.ModRevision.Number > after
-                    && change.Pair.ModRevision.Number <= upTo
-                    && watcher.Range.Contains(change.Pair.Key.Span)
-                    && (change.Kind == WatchEventKind.Put ? watcher.Query.Puts : watcher.Query.Deletes)
+                    change.KeyValue.ModRevision.Number > after
+                    && change.KeyValue.ModRevision.Number <= upTo
+                    && watcher.Range.Contains(change.KeyValue.Key.Span)
+                    && (change.Kind == WatchEventKind.Put ? watcher.Query.IncludePuts : watcher.Query.IncludeDeletes)
                 ),
             ];
 
@@ -292,17 +292,19 @@ internal sealed class WatchModelTests
         /// </summary>
         private static void RemoveSuperseded(List<WatchEvent> events, NaiveStore model) =>
             events.RemoveAll(change =>
-                change.Pair.ModRevision.Number == model.Compacted
+                change.KeyValue.ModRevision.Number == model.Compacted
                 && !ReferenceEquals(
-                    model.Events.Last(last => last.Pair.ModRevision.Number == model.Compacted && SameKey(change, last)),
+                    model.Events.Last(last =>
+                        last.KeyValue.ModRevision.Number == model.Compacted && SameKey(change, last)
+                    ),
                     change
                 )
             );
 
         private static bool SameKey(WatchEvent left, WatchEvent right) =>
-            left.Pair.Key.Span.SequenceEqual(right.Pair.Key.Span);
+            left.KeyValue.Key.Span.SequenceEqual(right.KeyValue.Key.Span);
 
-        private static string Text(WatchEvent change) => $"{change.Kind} {Text(change.Pair)}";
+        private static string Text(WatchEvent change) => $"{change.Kind} {Text(change.KeyValue)}";
 
         private static string Text(KeyValue? pair) =>
             pair is null

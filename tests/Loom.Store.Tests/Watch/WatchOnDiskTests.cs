@@ -93,8 +93,8 @@ internal sealed class WatchOnDiskTests
                 new WatchQuery(range)
                 {
                     From = new Revision(from),
-                    PreviousValues = isOne,
-                    Progress = true,
+                    IncludePrevious = isOne,
+                    IncludeProgress = true,
                 },
                 limit.Token
             )
@@ -108,7 +108,7 @@ internal sealed class WatchOnDiskTests
                     expected++;
                 }
 
-                through = change.Pair.ModRevision.Number;
+                through = change.KeyValue.ModRevision.Number;
                 Assert.That(through, Is.EqualTo(expected));
                 Assert.That(change.Previous?.ModRevision.Number ?? through - Keys, Is.EqualTo(through - Keys));
             }

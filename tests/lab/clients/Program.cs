@@ -2,8 +2,8 @@
 //   Loom.Lab.Clients ENDPOINTS DATACENTERS HISTORY STOP-FILE SEED
 // The last line is a JSON summary. Exit status: 0, or 1 if a client has broken a promise.
 using System.Text.Json;
+using Loom;
 using Loom.Lab.Clients;
-using Loom.Store;
 
 (string[] endpoints, string[] datacenters) = (args[0].Split(','), args[1].Split(','));
 using History history = new(args[2]);

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
-using Loom.Store;
 
 namespace Loom.Lab.Clients;
 
@@ -61,7 +60,7 @@ internal sealed class Watcher
     {
         await foreach (WatchBatch batch in store.WatchAsync(KeyRange.Prefix("k"), new Revision(last + 1)))
         {
-            foreach (KeyValue pair in batch.Events.Select(change => change.Pair))
+            foreach (KeyValue pair in batch.Events.Select(change => change.KeyValue))
             {
                 (long value, long revision) = (
                     JsonSerializer.Deserialize<long>(pair.Value.Span),

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Loom.Store;
 
 namespace Loom.Lab.Clients;
 
@@ -53,7 +52,7 @@ internal sealed class Worker(ILoomStore store, string node, int process, Random 
                 new RangeQuery(KeyRange.Single(key)),
                 ReadConsistency.Linearizable
             );
-            KeyValue? pair = read.Pairs.SingleOrDefault();
+            KeyValue? pair = read.KeyValues.SingleOrDefault();
             line["result"] = lastRead[key] = pair is null ? null : JsonSerializer.Deserialize<long>(pair.Value.Span);
             line["mod"] = pair?.ModRevision.Number ?? 0;
             return (read.Revision, false, false);
@@ -72,7 +71,7 @@ internal sealed class Worker(ILoomStore store, string node, int process, Random 
     private Task SwapAsync(string key, long old)
     {
         long value = history.NextValue();
-        Compare isOld = new(KeyRange.Single(key), CompareTarget.Value, CompareResult.Equal, Value: Bytes(old));
+        Compare isOld = new(KeyRange.Single(key), CompareTarget.Value, CompareOperator.Equal, Value: Bytes(old));
         return RecordAsync("cas", key, new[] { old, value }, value, async line =>
         {
             TransactionResult swap = await store.CommitAsync(t => t.When(isOld).Put(Bytes(key), Bytes(value)));

@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.Playwright;
 using NUnit.Framework;

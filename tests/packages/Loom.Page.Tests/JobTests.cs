@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.Playwright;
 using NUnit.Framework;

@@ -1,5 +1,4 @@
 using Loom.Page.Tests.Support;
-using Loom.Store;
 using NUnit.Framework;
 using static Loom.Page.Tests.Support.Fleet;
 

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
-using Loom.Store;
 using NUnit.Framework;
 
 namespace Loom.Page.Tests;

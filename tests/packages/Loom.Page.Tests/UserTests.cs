@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Loom.Page.Tests.Support;
-using Loom.Store;
 using NUnit.Framework;
 using static Loom.Page.Tests.Support.Calls;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Loom.Store;
 using static Loom.Samples.Launcher;
 
 namespace Loom.Samples;

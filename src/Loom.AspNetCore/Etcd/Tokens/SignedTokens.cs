@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Grpc.Core;
-using Loom.Store;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 
@@ -79,7 +78,7 @@ internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvid
             && signed.TryGetPayloadValue("username", out object user)
             && user is string { Length: > 0 } name
             && Number(claims, "revision", absent: null) is { } revision
-            ? LoomIdentity.OfUser(name, (long)revision)
+            ? LoomIdentity.FromUser(name, (long)revision)
             : null;
     }
 

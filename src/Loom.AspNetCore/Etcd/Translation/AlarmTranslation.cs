@@ -1,4 +1,3 @@
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd.Translation;

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 

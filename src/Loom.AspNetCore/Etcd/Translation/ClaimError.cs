@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 
@@ -20,7 +19,7 @@ internal static class ClaimError
     public static RpcException From(LoomException exception, string claimLost)
     {
         RpcException known = EtcdError.From(exception);
-        return exception.Code == LoomErrorCode.ClaimLost ? Unknown(claimLost, known.Trailers)
+        return exception.Code == LoomErrorCode.LockWaitAborted ? Unknown(claimLost, known.Trailers)
             : known.StatusCode == StatusCode.Unavailable ? known
             : Unknown(known.Status.Detail, known.Trailers);
     }

@@ -2,7 +2,6 @@ using System.Globalization;
 using Grpc.Core;
 using Loom.Client.Translation;
 using Loom.Raft;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 
@@ -111,7 +110,10 @@ internal static class EtcdError
             LoomErrorCode.LeaseProvided => (StatusCode.InvalidArgument, "etcdserver: lease is provided"),
             LoomErrorCode.TooManyOperations => (StatusCode.InvalidArgument, TooManyOperations),
             LoomErrorCode.DuplicateKey => (StatusCode.InvalidArgument, DuplicateKey),
-            LoomErrorCode.RequestTooLarge or LoomErrorCode.TooMuchWork => (StatusCode.InvalidArgument, TooLarge),
+            LoomErrorCode.RequestTooLarge or LoomErrorCode.RequestTooExpensive => (
+                StatusCode.InvalidArgument,
+                TooLarge
+            ),
             LoomErrorCode.InvalidSort => (StatusCode.InvalidArgument, "etcdserver: invalid sort option"),
             LoomErrorCode.InvalidRequest => (StatusCode.InvalidArgument, ""),
             LoomErrorCode.Compacted => (StatusCode.OutOfRange, Compacted),
@@ -119,28 +121,28 @@ internal static class EtcdError
             LoomErrorCode.LeaseNotFound => (StatusCode.NotFound, "etcdserver: requested lease not found"),
             LoomErrorCode.LeaseExists => (StatusCode.FailedPrecondition, "etcdserver: lease already exists"),
             LoomErrorCode.LeaseTooLong => (StatusCode.OutOfRange, "etcdserver: too large lease TTL"),
-            LoomErrorCode.NoQuorum or LoomErrorCode.OtherCluster => (StatusCode.Unavailable, NoLeader),
+            LoomErrorCode.NoQuorum or LoomErrorCode.ClusterMismatch => (StatusCode.Unavailable, NoLeader),
             LoomErrorCode.LeaderChanged or LoomErrorCode.NewEpoch => (StatusCode.Unavailable, LeaderChanged),
             LoomErrorCode.DeadlineExceeded => (StatusCode.Unavailable, TimedOut),
-            LoomErrorCode.Stopped or LoomErrorCode.Failed or LoomErrorCode.StateAwaited or LoomErrorCode.WatchLost => (
-                StatusCode.Unavailable,
-                "etcdserver: server stopped"
-            ),
+            LoomErrorCode.Stopped
+            or LoomErrorCode.MemberFailed
+            or LoomErrorCode.NotInitialized
+            or LoomErrorCode.WatchLost => (StatusCode.Unavailable, "etcdserver: server stopped"),
             LoomErrorCode.Overloaded or LoomErrorCode.TooManyLeases or LoomErrorCode.ResponseTooLarge => (
                 StatusCode.ResourceExhausted,
                 TooManyRequests
             ),
             LoomErrorCode.NotLeader => (StatusCode.FailedPrecondition, "etcdserver: not leader"),
-            LoomErrorCode.BadMember => (StatusCode.FailedPrecondition, "etcdserver: bad leader transferee"),
-            LoomErrorCode.MembershipRefused or LoomErrorCode.OlderMember => (StatusCode.FailedPrecondition, ""),
+            LoomErrorCode.InvalidMember => (StatusCode.FailedPrecondition, "etcdserver: bad leader transferee"),
+            LoomErrorCode.MembershipRefused or LoomErrorCode.FeatureNotSupported => (StatusCode.FailedPrecondition, ""),
             LoomErrorCode.Corruption or LoomErrorCode.CorruptAlarm => (StatusCode.DataLoss, Corrupt),
             LoomErrorCode.NoSpace => (StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
-            >= LoomErrorCode.AuthenticationRequired and <= LoomErrorCode.TooMuchAuth => AuthWords(code),
+            >= LoomErrorCode.AuthenticationRequired and <= LoomErrorCode.AuthLimitExceeded => AuthWords(code),
             LoomErrorCode.CannotOpen
             or LoomErrorCode.TargetExists
             or LoomErrorCode.EmptyBackup
             or LoomErrorCode.FenceLost
-            or LoomErrorCode.ClaimLost
+            or LoomErrorCode.LockWaitAborted
             or LoomErrorCode.UniqueViolation
             or LoomErrorCode.Conflict
             or LoomErrorCode.UnreadableRecord

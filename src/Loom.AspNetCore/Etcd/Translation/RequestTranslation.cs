@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Grpc.Core;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd.Translation;
@@ -87,9 +86,9 @@ internal static class RequestTranslation
         return new PutOperation(request.Key.Memory, request.Value.Memory)
         {
             Lease = request.Lease,
-            PreviousValue = request.PrevKv,
-            IgnoreValue = request.IgnoreValue,
-            IgnoreLease = request.IgnoreLease,
+            IncludePrevious = request.PrevKv,
+            KeepValue = request.IgnoreValue,
+            KeepLease = request.IgnoreLease,
         };
     }
 
@@ -100,7 +99,7 @@ internal static class RequestTranslation
             throw EtcdError.Refused(LoomErrorCode.EmptyKey);
         }
 
-        return new DeleteOperation(Keys(request.Key, request.RangeEnd)) { PreviousValues = request.PrevKv };
+        return new DeleteOperation(Keys(request.Key, request.RangeEnd)) { IncludePrevious = request.PrevKv };
     }
 
     /// <summary>
@@ -215,17 +214,17 @@ internal static class RequestTranslation
         {
             return !knownResult || compare.Result == Wire.Compare.Types.CompareResult.Equal
                 ? null
-                : new Compare(keys, CompareTarget.Version, CompareResult.Less);
+                : new Compare(keys, CompareTarget.Version, CompareOperator.Less);
         }
 
         if (!knownResult)
         {
             return compare.Target == Wire.Compare.Types.CompareTarget.Value
-                ? new Compare(keys, CompareTarget.Version, CompareResult.Greater)
+                ? new Compare(keys, CompareTarget.Version, CompareOperator.Greater)
                 : null;
         }
 
-        CompareResult result = (CompareResult)compare.Result;
+        CompareOperator result = (CompareOperator)compare.Result;
         return compare.Target switch
         {
             Wire.Compare.Types.CompareTarget.Version => new Compare(

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd.Translation;
@@ -12,11 +11,11 @@ internal static class ResponseTranslation
 {
     public static void Fill(Wire.RangeResponse response, RangeResult result)
     {
-        response.More = result.More;
-        response.Count = result.Count;
-        if (result.Pairs.Count > 0)
+        response.More = result.HasMore;
+        response.Count = result.TotalCount;
+        if (result.KeyValues.Count > 0)
         {
-            Fill(response.Kvs, result.Pairs);
+            Fill(response.Kvs, result.KeyValues);
         }
     }
 
@@ -47,7 +46,7 @@ internal static class ResponseTranslation
             throw ReadsLost(result.Revision);
         }
 
-        Wire.DeleteRangeResponse response = new() { Header = header, Deleted = result.Deleted };
+        Wire.DeleteRangeResponse response = new() { Header = header, Deleted = result.DeletedCount };
         Fill(response.PrevKvs, result.Previous);
         return response;
     }

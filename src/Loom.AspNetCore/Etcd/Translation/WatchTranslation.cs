@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd.Translation;
@@ -14,10 +13,10 @@ internal static class WatchTranslation
         new(new KeyRange((request.Key.IsEmpty ? Zero : request.Key).Memory, request.RangeEnd.Memory))
         {
             From = new Revision(request.StartRevision),
-            Puts = !request.Filters.Contains(Wire.WatchCreateRequest.Types.FilterType.Noput),
-            Deletes = !request.Filters.Contains(Wire.WatchCreateRequest.Types.FilterType.Nodelete),
-            PreviousValues = request.PrevKv,
-            Progress = request.ProgressNotify,
+            IncludePuts = !request.Filters.Contains(Wire.WatchCreateRequest.Types.FilterType.Noput),
+            IncludeDeletes = !request.Filters.Contains(Wire.WatchCreateRequest.Types.FilterType.Nodelete),
+            IncludePrevious = request.PrevKv,
+            IncludeProgress = request.ProgressNotify,
         };
 
     /// <summary>No key can be in the range. (An end of one zero byte is no end.)</summary>
@@ -32,7 +31,7 @@ internal static class WatchTranslation
     public static int EndOfRevision(IReadOnlyList<WatchEvent> events, int from)
     {
         int end = from + 1;
-        while (end < events.Count && events[end].Pair.ModRevision == events[from].Pair.ModRevision)
+        while (end < events.Count && events[end].KeyValue.ModRevision == events[from].KeyValue.ModRevision)
         {
             end++;
         }
@@ -95,15 +94,15 @@ internal static class WatchTranslation
             WatchEventKind.Put => new Wire.Event
             {
                 Type = Wire.Event.Types.EventType.Put,
-                Kv = ResponseTranslation.Pair(change.Pair),
+                Kv = ResponseTranslation.Pair(change.KeyValue),
             },
             WatchEventKind.Delete => new Wire.Event
             {
                 Type = Wire.Event.Types.EventType.Delete,
                 Kv = new Wire.KeyValue
                 {
-                    Key = UnsafeByteOperations.UnsafeWrap(change.Pair.Key),
-                    ModRevision = change.Pair.ModRevision.Number,
+                    Key = UnsafeByteOperations.UnsafeWrap(change.KeyValue.Key),
+                    ModRevision = change.KeyValue.ModRevision.Number,
                 },
             },
             _ => throw new ArgumentOutOfRangeException(nameof(change)),

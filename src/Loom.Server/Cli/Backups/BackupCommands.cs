@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;

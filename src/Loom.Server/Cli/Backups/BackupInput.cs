@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.Server.Cli.Backups;
 
 /// <summary>

@@ -1,5 +1,4 @@
 using Loom.S3;
-using Loom.Store;
 using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;

@@ -1,6 +1,5 @@
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 

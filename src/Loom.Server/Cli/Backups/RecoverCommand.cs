@@ -2,7 +2,6 @@ using System.CommandLine;
 using Loom.Raft;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 

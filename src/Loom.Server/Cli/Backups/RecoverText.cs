@@ -1,7 +1,6 @@
 using System.Globalization;
 using Loom.Raft;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 

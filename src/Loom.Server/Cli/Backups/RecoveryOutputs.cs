@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Raft;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Loom.Platform;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 

@@ -3,7 +3,6 @@ using Loom.Raft.Options;
 using Loom.Raft.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 
@@ -95,7 +94,7 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
         {
             await session.Client.ReadBarrierAsync();
         }
-        catch (CommandException exception) when (exception.Code == LoomError.NameOf(LoomErrorCode.StateAwaited))
+        catch (CommandException exception) when (exception.Code == LoomError.NameOf(LoomErrorCode.NotInitialized))
         {
             // The call for the backup says that too.
         }

@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Loom.Client.Translation;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Client;
 
@@ -66,8 +65,8 @@ internal static class CallFailure
             LoomErrorCode.DeadlineExceeded
             or LoomErrorCode.LeaderChanged
             or LoomErrorCode.Stopped
-            or LoomErrorCode.Failed
-            or LoomErrorCode.StateAwaited when !write => ExitCode.NoQuorum,
+            or LoomErrorCode.MemberFailed
+            or LoomErrorCode.NotInitialized when !write => ExitCode.NoQuorum,
             _ => ExitCode.Failure,
         };
         string code = LoomError.NameOf(error.Code);

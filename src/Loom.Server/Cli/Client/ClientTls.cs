@@ -1,6 +1,5 @@
 using Loom.Client.Options;
 using Loom.Platform.Tls;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Client;
 

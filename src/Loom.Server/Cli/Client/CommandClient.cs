@@ -3,7 +3,6 @@ using Loom.Client.Calls;
 using Loom.Client.Connections;
 using Loom.Client.Options;
 using Loom.Client.Translation;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Client;
 

@@ -2,7 +2,6 @@ using System.Security.Authentication;
 using Grpc.Core;
 using Loom.Client.Options;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Client;
 
@@ -28,7 +27,7 @@ internal static class ConnectionFailure
     /// <param name="endpoints">As the user wrote them.</param>
     public static CommandException Translate(LoomException none, IReadOnlyList<string> endpoints)
     {
-        if (none.Code == LoomErrorCode.OtherCluster)
+        if (none.Code == LoomErrorCode.ClusterMismatch)
         {
             return CommandException.Failure(
                 "the next endpoint belongs to another cluster than the member at which the command began",

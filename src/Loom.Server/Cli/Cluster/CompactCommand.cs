@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Cluster;
 

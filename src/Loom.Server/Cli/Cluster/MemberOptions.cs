@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Loom.Server.Configuration;
-using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Cluster;

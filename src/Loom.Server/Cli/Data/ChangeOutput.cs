@@ -1,12 +1,11 @@
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
 /// <summary>A change of a key. A delete has no value, and none of the numbers after it.</summary>
 internal readonly struct ChangeOutput(WatchEvent change) : IJsonOutput
 {
-    private readonly PairOutput pair = PairOutput.Of(change.Pair);
+    private readonly PairOutput pair = PairOutput.Of(change.KeyValue);
 
     public string Type => Put is null ? "delete" : "put";
     public long Revision => pair.ModRevision;

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -90,8 +89,8 @@ internal sealed class DiffCommand
             new RangeQuery(KeyRange.Single(key)) { Revision = new Revision(newer ?? 0), KeysOnly = true }
         );
         older ??=
-            now.Pairs.Count > 0
-                ? now.Pairs[0].ModRevision.Number - 1
+            now.KeyValues.Count > 0
+                ? now.KeyValues[0].ModRevision.Number - 1
                 : throw new CommandException(
                     ExitCode.NotFound,
                     $"the key {DataWriter.Printable(key)} does not exist",

@@ -4,7 +4,6 @@ using Loom.Client.Translation;
 using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
-using Loom.Store;
 using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Data;

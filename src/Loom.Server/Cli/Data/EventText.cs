@@ -1,5 +1,4 @@
 using System.Globalization;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -11,5 +10,5 @@ internal static class EventText
     public static string Kind(WatchEvent change) => IsPut(change) ? "PUT" : "DELETE";
 
     public static string Revision(WatchEvent change) =>
-        change.Pair.ModRevision.Number.ToString(CultureInfo.InvariantCulture);
+        change.KeyValue.ModRevision.Number.ToString(CultureInfo.InvariantCulture);
 }

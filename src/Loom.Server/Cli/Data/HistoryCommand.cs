@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -63,7 +62,7 @@ internal static class HistoryCommand
             {
                 changes = new Changes(most, gone.Compacted);
                 RangeQuery oldest = At(key, Math.Min(gone.Compacted, until));
-                foreach (KeyValue pair in (await session.Client.RangeAsync(oldest)).Pairs)
+                foreach (KeyValue pair in (await session.Client.RangeAsync(oldest)).KeyValues)
                 {
                     changes.Add(new WatchEvent(WatchEventKind.Put, pair), until);
                 }
@@ -85,8 +84,8 @@ internal static class HistoryCommand
                 [
                     EventText.Revision(change),
                     EventText.Kind(change),
-                    change.Pair.Version.ToString(CultureInfo.InvariantCulture),
-                    DataWriter.Printable(change.Pair.Value),
+                    change.KeyValue.Version.ToString(CultureInfo.InvariantCulture),
+                    DataWriter.Printable(change.KeyValue.Value),
                 ],
             head: new HistoryOutput(changes.Compacted, changes.NewestLeftOut > 0)
         );
@@ -122,18 +121,18 @@ internal static class HistoryCommand
 
         public void Add(WatchEvent change, long until)
         {
-            if (change.Pair.ModRevision.Number > until)
+            if (change.KeyValue.ModRevision.Number > until)
             {
                 return;
             }
 
             Kept.Enqueue(change);
-            bytes += KeyChange.BytesOf(change.Pair);
+            bytes += KeyChange.BytesOf(change.KeyValue);
             while (Kept.Count > most || bytes > MaxBytes)
             {
                 WatchEvent oldest = Kept.Dequeue();
-                bytes -= KeyChange.BytesOf(oldest.Pair);
-                NewestLeftOut = oldest.Pair.ModRevision.Number;
+                bytes -= KeyChange.BytesOf(oldest.KeyValue);
+                NewestLeftOut = oldest.KeyValue.ModRevision.Number;
             }
         }
     }

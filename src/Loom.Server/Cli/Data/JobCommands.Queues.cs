@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Loom.Platform;
 using Loom.Server.Errors;
-using Loom.Store;
 using Loom.Store.Jobs;
 
 namespace Loom.Server.Cli.Data;

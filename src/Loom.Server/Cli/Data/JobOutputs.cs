@@ -1,7 +1,6 @@
 using System.Text.Json.Serialization;
 using Loom.Platform;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 

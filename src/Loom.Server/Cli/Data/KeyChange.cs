@@ -1,5 +1,4 @@
 using Loom.Server.Cli.Client;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -81,17 +80,17 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
         while (true)
         {
             RangeResult page = await client.RangeAsync(request);
-            foreach (KeyValue pair in page.Pairs)
+            foreach (KeyValue pair in page.KeyValues)
             {
                 yield return pair;
             }
 
-            if (!page.More)
+            if (!page.HasMore)
             {
                 yield break;
             }
 
-            request = request with { Range = range with { Start = (byte[])[.. page.Pairs[^1].Key.Span, 0] } };
+            request = request with { Range = range with { Start = (byte[])[.. page.KeyValues[^1].Key.Span, 0] } };
         }
     }
 
@@ -100,5 +99,5 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
             ? null
             : (
                 await client.RangeAsync(new RangeQuery(KeyRange.Single(pair.Key)) { Revision = new Revision(revision) })
-            ).Pairs[0];
+            ).KeyValues[0];
 }

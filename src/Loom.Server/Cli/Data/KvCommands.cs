@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -50,7 +49,7 @@ internal static class KvCommands
             RangeQuery request = options.Query(parsed);
             RangeResult response = await session.Client.RangeAsync(request, options.Consistency(parsed));
             WriteRange(session.Data, request, response, parsed.GetValue(valueOnly));
-            if (request.Range.IsSingle && response.Count == 0 && !request.CountOnly)
+            if (request.Range.IsSingle && response.TotalCount == 0 && !request.CountOnly)
             {
                 session.Note($"not found: {DataWriter.Printable(request.Range.Start)}");
                 return ExitCode.NotFound;
@@ -76,14 +75,14 @@ internal static class KvCommands
                 session.Data.Json(
                     new DeleteOutput(
                         response.Revision.Number,
-                        response.Deleted,
-                        delete.PreviousValues ? response.Previous.Select(pair => PairOutput.Of(pair)) : null
+                        response.DeletedCount,
+                        delete.IncludePrevious ? response.Previous.Select(pair => PairOutput.Of(pair)) : null
                     )
                 );
             }
             else
             {
-                session.Data.Line(response.Deleted.ToString(CultureInfo.InvariantCulture));
+                session.Data.Line(response.DeletedCount.ToString(CultureInfo.InvariantCulture));
                 WritePairs(session.Data, response.Previous);
             }
 
@@ -95,44 +94,44 @@ internal static class KvCommands
     {
         if (valueOnly)
         {
-            foreach (KeyValue pair in response.Pairs)
+            foreach (KeyValue pair in response.KeyValues)
             {
                 data.Raw(pair.Value);
             }
         }
         else if (data.Mode == OutputMode.JsonLines && request.CountOnly)
         {
-            data.Json(new CountOutput(response.Count));
+            data.Json(new CountOutput(response.TotalCount));
         }
         else if (data.IsJson)
         {
             data.JsonList(
-                response.Pairs.Select(pair => PairOutput.Of(pair, request.KeysOnly)),
+                response.KeyValues.Select(pair => PairOutput.Of(pair, request.KeysOnly)),
                 "kvs",
-                new RangeOutput(response.Revision.Number, response.Count, response.More)
+                new RangeOutput(response.Revision.Number, response.TotalCount, response.HasMore)
             );
         }
         else if (request.CountOnly)
         {
-            data.Line(response.Count.ToString(CultureInfo.InvariantCulture));
+            data.Line(response.TotalCount.ToString(CultureInfo.InvariantCulture));
         }
         else if (request.KeysOnly && data.Mode == OutputMode.Plain)
         {
-            foreach (KeyValue pair in response.Pairs)
+            foreach (KeyValue pair in response.KeyValues)
             {
                 data.Line(DataWriter.Printable(pair.Key));
             }
         }
         else if (data.Mode == OutputMode.Plain)
         {
-            WritePairs(data, response.Pairs);
+            WritePairs(data, response.KeyValues);
         }
-        else if (response.Pairs.Count > 0)
+        else if (response.KeyValues.Count > 0)
         {
             data.Table(
                 ["KEY", "VALUE", "VERSION", "CREATED", "MODIFIED"],
                 [
-                    .. response.Pairs.Select(p =>
+                    .. response.KeyValues.Select(p =>
                         (IReadOnlyList<string>)
                             [
                                 DataWriter.Printable(p.Key),

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -117,9 +116,9 @@ internal static class KvOptions
             return new PutOperation(Encoding.UTF8.GetBytes(parsed.GetValue(key)!), bytes)
             {
                 Lease = LeaseText.Parse(parsed.GetValue(lease)),
-                PreviousValue = parsed.GetValue(previous),
-                IgnoreValue = parsed.GetValue(ignoreValue),
-                IgnoreLease = parsed.GetValue(ignoreLease),
+                IncludePrevious = parsed.GetValue(previous),
+                KeepValue = parsed.GetValue(ignoreValue),
+                KeepLease = parsed.GetValue(ignoreLease),
             };
         }
     }
@@ -136,6 +135,6 @@ internal static class KvOptions
         }
 
         public DeleteOperation Operation(ParseResult parsed) =>
-            new(range.Read(parsed)) { PreviousValues = parsed.GetValue(previous) };
+            new(range.Read(parsed)) { IncludePrevious = parsed.GetValue(previous) };
     }
 }

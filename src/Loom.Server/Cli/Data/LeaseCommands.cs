@@ -4,7 +4,6 @@ using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -68,10 +67,10 @@ internal static class LeaseCommands
                 .ToListAsync();
             session.Data.Records(
                 leases,
-                lease => new LeaseOutput(LeaseText.Of(lease.Id), Seconds(lease.Remaining), Seconds(lease.Granted)),
+                lease => new LeaseOutput(LeaseText.Of(lease.Id), Seconds(lease.Remaining), Seconds(lease.TimeToLive)),
                 "leases",
                 ["ID", "SECONDS LEFT", "GRANTED"],
-                lease => [LeaseText.Of(lease.Id), Number(Seconds(lease.Remaining)), Number(Seconds(lease.Granted))]
+                lease => [LeaseText.Of(lease.Id), Number(Seconds(lease.Remaining)), Number(Seconds(lease.TimeToLive))]
             );
             if (all.Ids.Count > most)
             {
@@ -90,7 +89,7 @@ internal static class LeaseCommands
             throw NotFound(id);
         }
 
-        (long left, long granted) = (Seconds(lease.Remaining), Seconds(lease.Granted));
+        (long left, long granted) = (Seconds(lease.Remaining), Seconds(lease.TimeToLive));
         session.Data.Facts(
             new LeaseOutput(LeaseText.Of(id), left, granted, lease.Keys.Select(key => KeyOutput.Of(key))),
             [
@@ -114,7 +113,7 @@ internal static class LeaseCommands
             await session.Client.KeepTryingAsync(session.CancellationToken);
             while (true)
             {
-                long seconds = lease.Lives ? Seconds(lease.TimeToLive) : throw NotFound(id);
+                long seconds = lease.Exists ? Seconds(lease.TimeToLive) : throw NotFound(id);
                 session.Data.LineOrJson($"{LeaseText.Of(id)}\t{seconds}", new LeaseOutput(LeaseText.Of(id), seconds));
                 await session.Context.Output.FlushAsync(CancellationToken.None);
                 if (parsed.GetValue(once))
@@ -177,7 +176,7 @@ internal static class LeaseCommands
     }
 
     public static Task<LeaseState> AskAsync(CommandSession session, long id, bool keys) =>
-        session.Client.ReadAsync(store => store.Leases.TimeToLiveAsync(id, keys, session.CancellationToken));
+        session.Client.ReadAsync(store => store.Leases.GetAsync(id, keys, session.CancellationToken));
 
     private static CommandException NotFound(long id) =>
         new(

@@ -1,6 +1,5 @@
 using System.Text;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -12,7 +11,11 @@ internal sealed record RevokeOutput(string Id, long Revision) : IJsonOutput;
 internal sealed record LockOutput(string Key, long Revision, string Lease) : IJsonOutput
 {
     public static LockOutput Of(LockHandle handle) =>
-        new(Encoding.UTF8.GetString(handle.Token.Key.Span), handle.Token.Revision.Number, LeaseText.Of(handle.Lease));
+        new(
+            Encoding.UTF8.GetString(handle.FencingToken.Key.Span),
+            handle.FencingToken.Revision.Number,
+            LeaseText.Of(handle.Lease)
+        );
 }
 
 internal sealed record HeldLockOutput(string Name, string Lease, long Revision, long Ttl, int Waiters) : IJsonOutput;

@@ -1,6 +1,5 @@
 using Loom.Platform;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -59,7 +58,7 @@ internal static class LockListCommand
                 RangeResult read = await session.Client.RangeAsync(new(KeyRange.Single(key)) { KeysOnly = true });
                 string name = DataWriter.Printable(key[..^suffix.Length]);
                 claims.AddRange(
-                    read.Pairs.Select(pair => new Claim(name, pair.CreateRevision.Number, lease with { Keys = [] }))
+                    read.KeyValues.Select(pair => new Claim(name, pair.CreateRevision.Number, lease with { Keys = [] }))
                 );
             }
         }

@@ -2,7 +2,6 @@ using System.Globalization;
 using Loom.Platform;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -76,7 +75,8 @@ internal sealed class LockRun(CommandSession session, string name, Executable? p
                     : await shared.TryAcquireAsync(left > TimeSpan.Zero ? left.Value : TimeSpan.Zero, signals.Stop)
                         ?? throw Busy(timeout.GetValueOrDefault());
             }
-            catch (LoomException error) when (error.Code is LoomErrorCode.ClaimLost or LoomErrorCode.LeaseNotFound)
+            catch (LoomException error)
+                when (error.Code is LoomErrorCode.LockWaitAborted or LoomErrorCode.LeaseNotFound)
             {
                 throw PlaceLost();
             }

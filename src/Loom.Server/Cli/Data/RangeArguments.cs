@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 

@@ -3,7 +3,6 @@ using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -41,7 +40,7 @@ internal sealed class WatchCommand
         WatchQuery query = new(range.Read(parsed, own[0], own.ElementAtOrDefault(1)))
         {
             From = new Revision(OptionValues.Positive(parsed, revision) ?? 0),
-            PreviousValues = parsed.GetValue(previous),
+            IncludePrevious = parsed.GetValue(previous),
         };
         await using EventFeed feed = new(session.Client, query)
         {
@@ -58,7 +57,7 @@ internal sealed class WatchCommand
             {
                 foreach (WatchEvent change in await ReadAsync(feed, signals.Stop))
                 {
-                    await HandleAsync(change, query.PreviousValues, program, session, signals);
+                    await HandleAsync(change, query.IncludePrevious, program, session, signals);
                     if (--left == 0)
                     {
                         break;
@@ -123,7 +122,7 @@ internal sealed class WatchCommand
         {
             string before = withPrevious ? "\t" + DataWriter.Printable(change.Previous?.Value ?? default) : "";
             session.Data.Line(
-                $"{EventText.Revision(change)}\t{EventText.Kind(change)}\t{DataWriter.Printable(change.Pair.Key)}\t{DataWriter.Printable(change.Pair.Value)}{before}"
+                $"{EventText.Revision(change)}\t{EventText.Kind(change)}\t{DataWriter.Printable(change.KeyValue.Key)}\t{DataWriter.Printable(change.KeyValue.Value)}{before}"
             );
         }
     }
@@ -134,12 +133,12 @@ internal sealed class WatchCommand
         {
             ["LOOM_WATCH_EVENT_TYPE"] = EventText.Kind(change),
             ["LOOM_WATCH_REVISION"] = EventText.Revision(change),
-            ["LOOM_WATCH_KEY"] = AsVariable(change.Pair.Key),
-            ["LOOM_WATCH_VALUE"] = EventText.IsPut(change) ? AsVariable(change.Pair.Value) : null,
+            ["LOOM_WATCH_KEY"] = AsVariable(change.KeyValue.Key),
+            ["LOOM_WATCH_VALUE"] = EventText.IsPut(change) ? AsVariable(change.KeyValue.Value) : null,
             ["LOOM_WATCH_PREVIOUS_VALUE"] = change.Previous is { } before ? AsVariable(before.Value) : null,
         };
         using ChildProcess child = signals.Start(() =>
-            ChildProcess.Start(program, variables, change.Pair.Value, session.Context)
+            ChildProcess.Start(program, variables, change.KeyValue.Value, session.Context)
         );
         int code = await child.Exited;
         signals.Stop.ThrowIfCancellationRequested();
@@ -147,8 +146,8 @@ internal sealed class WatchCommand
         {
             throw new CommandException(
                 code,
-                $"{program.Name} ended with exit code {code} for the key {DataWriter.Printable(change.Pair.Key)}",
-                $"to run it again for all events of that revision, watch with --rev {change.Pair.ModRevision.Number}"
+                $"{program.Name} ended with exit code {code} for the key {DataWriter.Printable(change.KeyValue.Key)}",
+                $"to run it again for all events of that revision, watch with --rev {change.KeyValue.ModRevision.Number}"
             );
         }
     }

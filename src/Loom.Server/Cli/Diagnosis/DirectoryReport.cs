@@ -3,7 +3,6 @@ using Loom.AspNetCore.Admin;
 using Loom.Raft;
 using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Diagnosis;
 

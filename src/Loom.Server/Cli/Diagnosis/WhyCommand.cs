@@ -2,7 +2,6 @@ using System.CommandLine;
 using Loom.AspNetCore.Admin;
 using Loom.Client.Protos.Admin;
 using Loom.Server.Errors;
-using Loom.Store;
 using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;

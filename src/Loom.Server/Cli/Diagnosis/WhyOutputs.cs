@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Diagnosis;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Diagnosis;
 

@@ -1,5 +1,6 @@
 using Loom.Client.Protos.Etcd;
 using Loom.Store.Mvcc;
+using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
 
 namespace Loom.Server.Cli.Import;
 
@@ -73,7 +74,7 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
 
     public void Dispose() => watch.Dispose();
 
-    private void Append(RecordKey at, KeyValue pair, bool isDelete) =>
+    private void Append(RecordKey at, EtcdKeyValue pair, bool isDelete) =>
         HistoryHash.Append(
             ref sum,
             at,

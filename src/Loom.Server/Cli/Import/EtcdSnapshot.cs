@@ -10,6 +10,7 @@ using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
+using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
 using Lease = Loom.Store.State.Lease;
 
 namespace Loom.Server.Cli.Import;
@@ -131,7 +132,7 @@ internal sealed class EtcdSnapshot
         foreach ((ReadOnlyMemory<byte> place, ReadOnlyMemory<byte> value) in file.Bucket("key"))
         {
             RecordKey at = PlaceOf(place.Span);
-            KeyValue pair = KeyValue.Parser.ParseFrom(value.Span);
+            EtcdKeyValue pair = EtcdKeyValue.Parser.ParseFrom(value.Span);
 
             // A restore with --bump-revision leaves a record without a key, at the compacted revision.
             if (pair.Key.IsEmpty && at.Main <= Compacted)

@@ -2,11 +2,10 @@ using System.Buffers.Binary;
 using Google.Protobuf;
 using Loom.Client.Protos.Etcd;
 using Loom.Raft;
-using Loom.Store;
 using Loom.Store.Model;
 using Loom.Store.State;
 using AuthRole = Loom.Store.State.AuthRole;
-using Permission = Loom.Store.Permission;
+using Permission = Loom.Administration.Permission;
 
 namespace Loom.Server.Cli.Import;
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Server.Cli.Client;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Import;
 

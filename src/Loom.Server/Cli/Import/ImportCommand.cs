@@ -3,7 +3,6 @@ using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Import;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Import;
 
@@ -182,7 +181,7 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
         }
         catch (CommandException exception)
             when (ImportTarget.IsRefusal(exception)
-                || exception.Code == LoomError.NameOf(LoomErrorCode.TooMuchAuth)
+                || exception.Code == LoomError.NameOf(LoomErrorCode.AuthLimitExceeded)
                 || exception.Code == LoomError.NameOf(LoomErrorCode.RootRoleMissing)
             )
         {

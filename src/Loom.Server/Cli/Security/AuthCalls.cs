@@ -1,5 +1,4 @@
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Security;
 

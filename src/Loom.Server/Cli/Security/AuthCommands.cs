@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography.X509Certificates;
 using Loom.Server.Errors;
-using Loom.Store;
 using static Loom.Server.Cli.Security.AuthCalls;
 
 namespace Loom.Server.Cli.Security;

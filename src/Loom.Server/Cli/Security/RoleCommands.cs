@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Loom.Server.Cli.Data;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Security;
 

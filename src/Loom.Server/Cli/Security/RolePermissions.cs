@@ -1,5 +1,4 @@
 using Loom.Server.Cli.Shell;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Security;
 

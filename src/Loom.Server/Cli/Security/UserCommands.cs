@@ -2,7 +2,6 @@ using System.CommandLine;
 using Loom.Client.Protos.Etcd;
 using Loom.Client.Translation;
 using Loom.Server.Errors;
-using Loom.Store;
 
 namespace Loom.Server.Cli.Security;
 

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Loom.AspNetCore.Doctor;
 using Loom.Server.Errors;
-using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Shell;

@@ -1,5 +1,3 @@
-using Loom.Store;
-
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>A key with its value and its revisions.</summary>

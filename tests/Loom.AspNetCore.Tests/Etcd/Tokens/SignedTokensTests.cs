@@ -6,7 +6,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Client.Protos.Etcd;
 using Loom.Server.Configuration;
-using Loom.Store;
 using Loom.Store.Options;
 using Loom.TestNodes;
 using Loom.TestSupport;

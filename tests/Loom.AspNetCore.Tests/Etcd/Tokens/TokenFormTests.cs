@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Loom.AspNetCore.Etcd.Tokens;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestSupport;
 using Wire = Loom.Client.Protos.Etcd;
 

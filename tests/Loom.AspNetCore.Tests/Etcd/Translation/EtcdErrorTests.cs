@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 
 namespace Loom.AspNetCore.Tests.Etcd.Translation;
 
@@ -21,7 +20,7 @@ internal sealed class EtcdErrorTests
     [TestCase(LoomErrorCode.LeaseNotFound, StatusCode.NotFound, "etcdserver: requested lease not found")]
     [TestCase(LoomErrorCode.KeyNotFound, StatusCode.InvalidArgument, "etcdserver: key not found")]
     [TestCase(LoomErrorCode.DuplicateKey, StatusCode.InvalidArgument, "etcdserver: duplicate key given in txn request")]
-    [TestCase(LoomErrorCode.BadMember, StatusCode.FailedPrecondition, "etcdserver: bad leader transferee")]
+    [TestCase(LoomErrorCode.InvalidMember, StatusCode.FailedPrecondition, "etcdserver: bad leader transferee")]
     [TestCase(LoomErrorCode.Corruption, StatusCode.DataLoss, "etcdserver: corrupt cluster")]
     public void The_store_s_errors_are_etcd_s(LoomErrorCode code, StatusCode status, string text)
     {

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Tests.Etcd.Translation;
@@ -141,17 +140,17 @@ internal sealed class RequestTranslationTests
 
     /// <summary>What etcd's compare does with values that its enums do not name.</summary>
     [TestCase(9, 0, null, null)]
-    [TestCase(9, 3, CompareTarget.Version, CompareResult.Greater)]
+    [TestCase(9, 3, CompareTarget.Version, CompareOperator.Greater)]
     [TestCase(0, 9, null, null)]
-    [TestCase(1, 9, CompareTarget.Version, CompareResult.Less)]
-    [TestCase(3, 9, CompareTarget.Version, CompareResult.Less)]
+    [TestCase(1, 9, CompareTarget.Version, CompareOperator.Less)]
+    [TestCase(3, 9, CompareTarget.Version, CompareOperator.Less)]
     [TestCase(9, 9, null, null)]
-    [TestCase(3, 4, CompareTarget.Lease, CompareResult.NotEqual)]
+    [TestCase(3, 4, CompareTarget.Lease, CompareOperator.NotEqual)]
     public void Compares_outside_of_the_enums_are_etcd_s(
         int result,
         int target,
         CompareTarget? expectedTarget,
-        CompareResult? expectedResult
+        CompareOperator? expectedResult
     )
     {
         Wire.Compare compare = new()
@@ -163,7 +162,7 @@ internal sealed class RequestTranslationTests
         Compare? translated = RequestTranslation
             .Txn(new Wire.TxnRequest { Compare = { compare } }, 128)
             .Compares.SingleOrDefault();
-        Assert.That((translated?.Target, translated?.Result), Is.EqualTo((expectedTarget, expectedResult)));
+        Assert.That((translated?.Target, translated?.Operator), Is.EqualTo((expectedTarget, expectedResult)));
     }
 
     [Test]

@@ -256,7 +256,7 @@ public sealed class ChildTests
         await auth.GrantPermissionAsync("other", new(PermissionKind.ReadWrite, KeyRange.Prefix("loom/jobs/other/")));
         await auth.GrantRoleAsync("ann", "other");
         await auth.EnableAsync();
-        ILoomStore narrow = queue.Test.Store.As(LoomIdentity.OfUser("ann"));
+        ILoomStore narrow = queue.Test.Store.As(LoomIdentity.FromUser("ann"));
         using CancellationTokenSource stop = new();
 
         Task running = narrow.Jobs("other").RunAsync((_, _) => queue.Note("narrow"), stop.Token);

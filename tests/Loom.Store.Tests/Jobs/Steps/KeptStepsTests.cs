@@ -352,7 +352,7 @@ public sealed class KeptStepsTests
             if (copy == 0)
             {
                 await queue.EnqueueAsync();
-                backup = queue.Test.Store.Range(KeyRange.All).Pairs;
+                backup = queue.Test.Store.Range(KeyRange.All).KeyValues;
             }
 
             foreach (KeyValue pair in backup)

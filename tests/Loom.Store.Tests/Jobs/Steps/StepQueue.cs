@@ -32,7 +32,7 @@ internal sealed class StepQueue : IAsyncDisposable
         [
             .. Test
                 .Store.Range(KeyRange.Prefix("loom/jobs/"))
-                .Pairs.Select(pair => Encoding.UTF8.GetString(pair.Key.Span))
+                .KeyValues.Select(pair => Encoding.UTF8.GetString(pair.Key.Span))
                 .Where(key => !key.Contains("/live/worker/", StringComparison.Ordinal)),
         ];
 

@@ -73,7 +73,7 @@ public sealed class StepResponseTests
         Assert.That((end.State, end.IsUndone, end.Error), Is.EqualTo((JobState.Dead, true, "no")), story);
         Assert.That(ran, Is.Unique.And.Count.EqualTo(12), story);
         Assert.That(
-            store.Range(KeyRange.Prefix("count/")).Pairs.Select(pair => Encoding.UTF8.GetString(pair.Value.Span)),
+            store.Range(KeyRange.Prefix("count/")).KeyValues.Select(pair => Encoding.UTF8.GetString(pair.Value.Span)),
             Is.EqualTo(Enumerable.Repeat("1", 6)),
             story
         );

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text;
 using Loom.Packages.Tests.Support;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
@@ -187,7 +186,10 @@ internal sealed class DistributedCacheTests
 
         Assert.That(Store.Status.Revision.Number, Is.EqualTo(1 + 2500));
         Assert.That(
-            Store.Range(new RangeQuery(KeyRange.All)).Pairs.CountBy(pair => pair.Lease).Select(lease => lease.Value),
+            Store
+                .Range(new RangeQuery(KeyRange.All))
+                .KeyValues.CountBy(pair => pair.Lease)
+                .Select(lease => lease.Value),
             Is.EquivalentTo(new[] { 1000, 1000, 500 })
         );
     }
@@ -201,10 +203,8 @@ internal sealed class DistributedCacheTests
         Assert.That((await Store.Leases.ListAsync()).Ids, Has.Count.LessThan(80));
         for (int i = 0; i < lifetimes.Length; i++)
         {
-            LeaseState lease = await Store.Leases.TimeToLiveAsync(
-                Store.Get(Encoding.UTF8.GetBytes($"cache/{i}"))!.Lease
-            );
-            Assert.That(lease.Granted, Is.InRange(lifetimes[i], lifetimes[i] * 1.125));
+            LeaseState lease = await Store.Leases.GetAsync(Store.Get(Encoding.UTF8.GetBytes($"cache/{i}"))!.Lease);
+            Assert.That(lease.TimeToLive, Is.InRange(lifetimes[i], lifetimes[i] * 1.125));
         }
     }
 

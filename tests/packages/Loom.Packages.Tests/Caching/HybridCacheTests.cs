@@ -1,5 +1,4 @@
 using Loom.Packages.Tests.Support;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.Hybrid;

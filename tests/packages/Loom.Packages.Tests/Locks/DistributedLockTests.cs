@@ -1,6 +1,5 @@
 using Loom.Extensions;
 using Loom.Packages.Tests.Support;
-using Loom.Store;
 using Loom.TestSupport;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
@@ -78,8 +77,8 @@ internal sealed class DistributedLockTests
         // sample
         await using LoomDistributedLockHandle handle = await locks.CreateLock("invoices").AcquireAsync();
         CancellationToken lost = handle.HandleLostToken; // cancelled if the lock is lost
-        await handle.Store.PutAsync("invoices/last"u8.ToArray(), "17"u8.ToArray()); // refused if the lock is lost
-        FencingToken fence = handle.Fence; // for other systems: it grows with each holder
+        await handle.Fenced.PutAsync("invoices/last"u8.ToArray(), "17"u8.ToArray()); // refused if the lock is lost
+        FencingToken fence = handle.FencingToken; // for other systems: it grows with each holder
         // end
 
         await fleet.Get<ILoomStore>(1).DeleteAsync(KeyRange.Prefix("locks/invoices/"));
@@ -89,9 +88,9 @@ internal sealed class DistributedLockTests
             .AcquireAsync();
 
         await Wait.UntilAsync(() => lost.IsCancellationRequested);
-        Assert.That(next.Fence > fence, Is.True);
+        Assert.That(next.FencingToken > fence, Is.True);
         await Assert.ThatAsync(
-            async () => await handle.Store.PutAsync("invoices/last"u8.ToArray(), default),
+            async () => await handle.Fenced.PutAsync("invoices/last"u8.ToArray(), default),
             Throws.InstanceOf<FenceLostException>()
         );
     }

@@ -1,5 +1,4 @@
 using System.Net;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

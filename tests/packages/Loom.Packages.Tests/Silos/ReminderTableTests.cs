@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Text;
-using Loom.Store;
 using Loom.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

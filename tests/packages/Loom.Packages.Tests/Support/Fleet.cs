@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;

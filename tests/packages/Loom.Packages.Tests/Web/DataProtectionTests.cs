@@ -1,6 +1,5 @@
 using System.Xml.Linq;
 using Loom.Packages.Tests.Support;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;

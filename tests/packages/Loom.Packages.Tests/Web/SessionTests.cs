@@ -1,5 +1,4 @@
 using Loom.Packages.Tests.Support;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
@@ -77,7 +76,7 @@ internal sealed class SessionTests
             await host.Services.GetRequiredService<HybridCache>().SetAsync("a", "1");
             ILoomReplica store = host.Services.GetRequiredService<ILoomReplica>();
             Assert.That(store.Get("cache/a"u8.ToArray()), Is.Not.Null);
-            Assert.That(store.Range(new RangeQuery(KeyRange.Prefix("data-protection/"))).Count, Is.EqualTo(1));
+            Assert.That(store.Range(new RangeQuery(KeyRange.Prefix("data-protection/"))).TotalCount, Is.EqualTo(1));
             await host.StopAsync();
         }
 

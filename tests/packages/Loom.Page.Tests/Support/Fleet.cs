@@ -1,7 +1,6 @@
 using System.Text;
 using Loom.AspNetCore;
 using Loom.Raft;
-using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;

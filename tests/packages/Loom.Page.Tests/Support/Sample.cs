@@ -1,4 +1,3 @@
-using Loom.Store;
 using Loom.TestSupport;
 using static Loom.Page.Tests.Support.Fleet;
 

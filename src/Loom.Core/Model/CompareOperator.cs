@@ -1,10 +1,10 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Store;
+namespace Loom.LowLevel;
 
 /// <summary>How a compare relates its target to the operand.</summary>
-[JsonConverter(typeof(JsonStringEnumConverter<CompareResult>))]
-public enum CompareResult
+[JsonConverter(typeof(JsonStringEnumConverter<CompareOperator>))]
+public enum CompareOperator
 {
     /// <summary>Equal.</summary>
     Equal = 0,

@@ -2,13 +2,13 @@ using System.Diagnostics.CodeAnalysis;
 using Loom.Store.Records;
 using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 
-namespace Loom.Store;
+namespace Loom;
 
 // String keys, typed values and maps. The store and the fence of the transaction count, not those of a map.
-public sealed partial class TransactionBuilder
+public sealed partial class LoomTransaction
 {
     /// <inheritdoc cref="Get(ReadOnlyMemory{byte})"/>
-    public TransactionBuilder Get(string key) => Get(KeyText.Bytes(key));
+    public LoomTransaction Get(string key) => Get(KeyText.Bytes(key));
 
     /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte})"/>
     public ValueTask<KeyValue?> GetAsync(string key) => GetAsync(KeyText.Bytes(key));
@@ -54,7 +54,7 @@ public sealed partial class TransactionBuilder
     /// After a read of the key, or a condition on its revision or value, this is an update. It then keeps the members that
     /// your type does not know, or the commit fails with OutdatedMap. Any other put replaces the whole value.
     /// </remarks>
-    public TransactionBuilder Put<T>(string key, T value, long lease = 0)
+    public LoomTransaction Put<T>(string key, T value, long lease = 0)
     {
         ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
         (byte[] name, byte[] next) = (KeyText.Bytes(key), serializer.Write(value));
@@ -70,7 +70,7 @@ public sealed partial class TransactionBuilder
     }
 
     /// <summary>Deletes a key.</summary>
-    public TransactionBuilder Delete(string key) => Delete(KeyRange.Single(key));
+    public LoomTransaction Delete(string key) => Delete(KeyRange.Single(key));
 
     /// <summary>Changes a value, and returns the new one. The key keeps its time to live.</summary>
     /// <param name="key">The key.</param>
@@ -103,7 +103,7 @@ public sealed partial class TransactionBuilder
     /// read and the commit fail with it. After your own read of the record, this is an update, and keeps the members that
     /// your type does not know. Any other put replaces the whole record.
     /// </remarks>
-    public TransactionBuilder Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+    public LoomTransaction Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
         TKey key,
         TValue value,
@@ -117,7 +117,7 @@ public sealed partial class TransactionBuilder
     }
 
     /// <summary>Deletes a record of a map with its index entries. Errors come as for a put.</summary>
-    public TransactionBuilder Delete<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+    public LoomTransaction Delete<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
         TKey key
     )
@@ -131,7 +131,7 @@ public sealed partial class TransactionBuilder
     /// Puts a record of a map, and adds the condition that the record has the expected revision (0: it is missing).
     /// Check <see cref="TransactionResult.Succeeded"/>. Call it before <see cref="Otherwise"/>.
     /// </summary>
-    public TransactionBuilder PutIfUnchanged<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+    public LoomTransaction PutIfUnchanged<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
         TKey key,
         TValue value,
@@ -164,12 +164,7 @@ public sealed partial class TransactionBuilder
         return Reads.PlanAsync(at => Updates.OfRecordAsync(Reader with { At = at }, map, id, update));
     }
 
-    private TransactionBuilder Write<TKey, TValue>(
-        MapLayout<TKey, TValue> map,
-        string id,
-        NewRecord? next,
-        long lease
-    ) =>
+    private LoomTransaction Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, long lease) =>
         Plan(async reader =>
         {
             if (map.IsPlain && await reader.GetAsync(map.CheckedKey).ConfigureAwait(false) is null)
@@ -184,7 +179,7 @@ public sealed partial class TransactionBuilder
             return await seen.ReplaceAsync(next, lease).ConfigureAwait(false);
         });
 
-    private TransactionBuilder Plan(Func<Reader, ValueTask<Operation>> write)
+    private LoomTransaction Plan(Func<Reader, ValueTask<Operation>> write)
     {
         _ = PlanAsync(write);
         return this;
@@ -200,9 +195,9 @@ public sealed partial class TransactionBuilder
                 !otherwise
                 && one.Range == range
                 && one
-                    is { Result: CompareResult.Equal, Target: CompareTarget.Value }
+                    is { Operator: CompareOperator.Equal, Target: CompareTarget.Value }
                         or {
-                            Result: CompareResult.Equal,
+                            Operator: CompareOperator.Equal,
                             Target: CompareTarget.Mod or CompareTarget.Version,
                             Number: > 0
                         }

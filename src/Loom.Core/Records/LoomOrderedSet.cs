@@ -1,6 +1,6 @@
 using Loom.Store.Records;
 
-namespace Loom.Store;
+namespace Loom;
 
 /// <summary>
 /// The records of a map in one order: by their keys (<see cref="LoomMap{TKey, TValue}"/>), or by an index
@@ -9,11 +9,11 @@ namespace Loom.Store;
 /// <typeparam name="TBy">What the records are ordered by. Strings are in the order of their UTF-8 bytes.</typeparam>
 /// <typeparam name="TKey">The key of the map.</typeparam>
 /// <typeparam name="TValue">The value of the map.</typeparam>
-public abstract class LoomOrder<TBy, TKey, TValue>
+public abstract class LoomOrderedSet<TBy, TKey, TValue>
 {
     private readonly KeyFormat format;
 
-    private protected LoomOrder(Selection<TKey, TValue> source, KeyFormat format)
+    private protected LoomOrderedSet(Selection<TKey, TValue> source, KeyFormat format)
     {
         Source = source;
         this.format = format;
@@ -38,9 +38,9 @@ public abstract class LoomOrder<TBy, TKey, TValue>
     /// <summary>The records from <paramref name="first"/> on, and before <paramref name="end"/>.</summary>
     public LoomQuery<TKey, TValue> Between(TBy first, TBy end) => Query(new KeyRange(Place(first), Place(end)));
 
-    /// <summary>The records whose tuple begins with these whole parts: <c>WithFirst("ann")</c> for ("ann", 7).</summary>
+    /// <summary>The records whose tuple begins with these whole parts: <c>WithLeadingParts("ann")</c> for ("ann", 7).</summary>
     /// <exception cref="ArgumentException">A part has another type than the tuple has there.</exception>
-    public LoomQuery<TKey, TValue> WithFirst(params object?[] parts) => Exactly(format.WriteFirst(parts));
+    public LoomQuery<TKey, TValue> WithLeadingParts(params object?[] parts) => Exactly(format.WriteFirst(parts));
 
     /// <summary>The records whose string begins with a text. Of a tuple, the first part counts.</summary>
     /// <exception cref="InvalidOperationException">The order does not begin with a string.</exception>
@@ -52,7 +52,7 @@ public abstract class LoomOrder<TBy, TKey, TValue>
                 )
             )
             : throw new InvalidOperationException(
-                $"{typeof(TBy).Name} does not begin with a string, so it has no prefix. Use Between or WithFirst."
+                $"{typeof(TBy).Name} does not begin with a string, so it has no prefix. Use Between or WithLeadingParts."
             );
 
     private byte[] Place(TBy value) => KeyText.Bytes(Source.Prefix + format.Write(value));
