@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 
 from support import PACKAGING, REPOSITORY, Case, free_ports, node, run
 
-LIBRARIES = ["Loom.AspNetCore", "Loom.Client", "Loom.Core", "Loom.Extensions", "Loom.Orleans", "Loom.Platform", "Loom.Raft", "Loom.S3", "Loom.Store", "Loom.Testing"]
+LIBRARIES = ["Loom.AspNetCore", "Loom.Client", "Loom.Core", "Loom.Extensions", "Loom.Jobs", "Loom.Orleans", "Loom.Platform", "Loom.Raft", "Loom.S3", "Loom.Store", "Loom.Testing"]
 RESTORED = os.environ.get("NUGET_PACKAGES") or Path.home() / ".nuget/packages"
 
 # The build of the tests has run the formatter and the analyzers.
@@ -81,7 +81,7 @@ class Packages(Case):
             self.assertIn(f"lib/net10.0/{name}.xml", files)
 
     def test_users_do_not_compile_against_dotnext_or_faster(self):
-        for name, hidden in ("Loom.Raft", "DotNext.Net.Cluster"), ("Loom.Store", "Microsoft.FASTER.Core"):
+        for name, hidden in ("Loom.Raft", "DotNext.Net.Cluster"), ("Loom.Jobs", "DotNext.Threading"), ("Loom.Store", "Microsoft.FASTER.Core"):
             parts = dependencies(self.feed, name)[hidden].get("include", "All").split(",")
             self.assertIn("Runtime", parts)
             self.assertNotIn("Compile", parts)
@@ -115,6 +115,18 @@ class Packages(Case):
         )
         self.write_project(project, "Microsoft.NET.Sdk", "Exe", ["Loom.Store"])
         self.assertIn("written at 3", run("dotnet", "run", cwd=project, env=QUICK))
+
+    def test_a_program_with_the_client_gets_the_libraries_of_jobs_only_with_that_package(self):
+        of_jobs = {"Loom.Jobs.dll", "Cronos.dll", "DotNext.dll", "DotNext.Threading.dll"}
+        for name, packages, expected in ("plain", ["Loom.Client"], set()), ("worker", ["Loom.Client", "Loom.Jobs"], of_jobs):
+            project = self.folder / name
+            project.mkdir()
+            (project / "Program.cs").write_text("Console.WriteLine(typeof(Loom.LoomClient));")
+            self.write_project(project, "Microsoft.NET.Sdk", "Exe", packages)
+            run("dotnet", "build", project, "-v", "q", "-o", project / "out", env=QUICK)
+            shipped = {file.name for file in (project / "out").iterdir()}
+            self.assertIn("Loom.Client.dll", shipped)
+            self.assertEqual(shipped & of_jobs, expected)
 
     def test_the_tool_installs_and_serves(self):
         files, _ = opened(self.feed, "loom")

@@ -5,7 +5,7 @@ await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder
     .Services.AddLoom(builder.Configuration.GetSection("Loom"))
-    .AddJobHandler<Provisioner>(configure: options => options.Concurrency = 4);
+    .AddJobHandler<Provisioner>(configure: options => options.MaxConcurrency = 4);
 builder.Services.AddSingleton<Provisioning>();
 builder.Services.AddSingleton(_ => new HttpClient { BaseAddress = new Uri(builder.Configuration["Cloud:Url"]!) });
 

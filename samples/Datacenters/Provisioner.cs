@@ -1,5 +1,5 @@
 using System.Net;
-using Loom;
+using Loom.Jobs;
 
 namespace LoomSamples;
 
@@ -9,7 +9,7 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
         IJobHandler<BuildNode>
 {
     /// <summary>If a node fails for good, the other nodes are undone, and then the steps before them.</summary>
-    public async Task RunAsync(CreateCluster order, JobClaim job, CancellationToken cancellationToken)
+    public async Task RunAsync(CreateCluster order, JobContext job, CancellationToken cancellationToken)
     {
         string network = $"/networks/{Uri.EscapeDataString(order.Name)}";
         await job.StepAsync("begin", _ => SetState("building"), undo: _ => SetState("failed"));
@@ -23,7 +23,7 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
         await Task.WhenAll(
             Enumerable
                 .Range(1, order.Request.Nodes)
-                .Select(number => job.CallAsync($"node-{number}", new BuildNode(new(order.Name, number), subnet)))
+                .Select(number => job.CallChildAsync($"node-{number}", new BuildNode(new(order.Name, number), subnet)))
         );
         await job.StepAsync("ready", _ => SetState("ready"));
         if (order.Request.Lifetime is { } lifetime)
@@ -41,7 +41,7 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
         }
     }
 
-    public async Task RunAsync(BuildNode order, JobClaim job, CancellationToken cancellationToken)
+    public async Task RunAsync(BuildNode order, JobContext job, CancellationToken cancellationToken)
     {
         await job.StepAsync("create", ct => DoAsync("create", ct), undo: ct => DoAsync("delete", ct));
         await job.StepAsync("bootstrap", ct => DoAsync("bootstrap", ct));
@@ -59,7 +59,7 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
     }
 
     private async Task<string> SendAsync(
-        JobClaim job,
+        JobContext job,
         HttpMethod method,
         string path,
         NodeTask? task,

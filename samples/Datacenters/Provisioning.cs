@@ -1,10 +1,10 @@
 using Loom;
-using Loom.LowLevel;
+using Loom.Jobs;
 
 namespace LoomSamples;
 
 /// <summary>The state of a service that builds clusters. Every datacenter has all of it: records and jobs.</summary>
-internal sealed class Provisioning(ILoomStore store, LoomJobs jobs)
+internal sealed class Provisioning(ILoomStore store, JobQueue jobs)
 {
     public LoomMap<string, Cluster> Clusters { get; } = new(store, "clusters");
 
@@ -18,15 +18,20 @@ internal sealed class Provisioning(ILoomStore store, LoomJobs jobs)
             return Results.BadRequest("A cluster has 1 to 500 nodes, and a lifetime of at most 365 days.");
         }
 
-        TransactionResult result = await store.CommitAsync(
-            t =>
-                jobs.Enqueue(
-                    t.PutIfUnchanged(Clusters, name, new Cluster(request), expected: default),
-                    new CreateCluster(name, request)
-                ),
+        Cluster? existing = null;
+        await store.CommitAsync(
+            async t =>
+            {
+                existing = await t.GetAsync(Clusters, name);
+                if (existing is null)
+                {
+                    t.Put(Clusters, name, new Cluster(request));
+                    jobs.Enqueue(t, new CreateCluster(name, request));
+                }
+            },
             ct
         );
-        return result.Succeeded || Clusters.Get(name)?.Request == request
+        return existing is null || existing.Request == request
             ? Results.Accepted()
             : Results.Conflict("Another cluster has this name. Nothing was changed.");
     }

@@ -21,7 +21,11 @@ app.MapGet("/offer", (IOptionsMonitor<Offer> offer) => offer.CurrentValue);
 app.MapPut("/offer", async (Offer offer, ILoomStore store, CancellationToken ct) =>
 {
     await store.CommitAsync(
-        t => t.Put("config/Offer/Banner", offer.Banner).Put("config/Offer/Percent", $"{offer.Percent}"),
+        t =>
+        {
+            t.Put("config/Offer/Banner", offer.Banner);
+            t.Put("config/Offer/Percent", $"{offer.Percent}");
+        },
         ct
     );
 });

@@ -1,5 +1,5 @@
 using Loom;
-using Loom.LowLevel;
+using Loom.Jobs;
 
 namespace LoomSamples;
 
@@ -15,7 +15,7 @@ internal sealed class Shop(ILoomStore store)
 
     public LoomMap<string, Stock> Stock { get; } = new(store, "stock");
 
-    public LoomJobs Mails { get; } = new(store, "mail");
+    public JobQueue Mails { get; } = new(store, "mail");
 
     /// <summary>The client chooses the id. So it can repeat an order after any error, on any server.</summary>
     public async Task<IResult> PlaceAsync(Guid id, Order order, CancellationToken ct)
@@ -27,22 +27,26 @@ internal sealed class Shop(ILoomStore store)
 
         try
         {
-            // All three writes or none. Revision 0 means: only if the store has no order with this id.
-            TransactionResult result = await store.CommitAsync(
+            bool isNew = false;
+            await store.CommitAsync(
                 async t =>
                 {
-                    t.PutIfUnchanged(Orders, id, order, expected: default);
-                    await t.UpdateAsync(Stock, order.Item, old => Take(old, order.Count));
-                    Mails.Enqueue(t, order);
+                    // All three writes or none. If another server adds this order meanwhile, the function runs again.
+                    isNew = await t.GetAsync(Orders, id) is null;
+                    if (isNew)
+                    {
+                        t.Put(Orders, id, order);
+                        await t.UpdateAsync(Stock, order.Item, old => Take(old, order.Count));
+                        Mails.Enqueue(t, order);
+                    }
                 },
                 ct
             );
-            return result.Succeeded ? Results.Created() : Results.Ok();
+            return isNew ? Results.Created() : Results.Ok();
         }
         catch (SoldOutException)
         {
-            // An earlier try of this same order may have taken the last items.
-            return Orders.Get(id) is null ? Results.Conflict("Sold out. The order was not placed.") : Results.Ok();
+            return Results.Conflict("Sold out. The order was not placed.");
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Loom;
+using Loom.Jobs;
 using static LoomSamples.Launcher;
 
 namespace LoomSamples;

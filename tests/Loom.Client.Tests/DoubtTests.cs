@@ -1,4 +1,5 @@
 using Loom.Client.Tests.Support;
+using Loom.Jobs;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
@@ -16,7 +17,7 @@ internal sealed class DoubtTests
     {
         await using TestServer server = await new TestServer().StartAsync();
         await using LoomClient client = server.Connect();
-        LoomJobs jobs = new(client, "mail");
+        JobQueue jobs = new(client, "mail");
         string id = (await jobs.EnqueueAsync(Bytes("ann"), new() { Kind = "welcome" })).Id;
         server.BeforeLoss = async () => await server.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, server.Id);
 

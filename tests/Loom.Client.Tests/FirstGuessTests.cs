@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Loom.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -37,7 +38,7 @@ internal sealed class FirstGuessTests
             options.JsonOptions = JsonSerializerOptions.Web
         );
         Item pear = new("pear");
-        LoomJobs jobs = store.Jobs(name);
+        JobQueue jobs = store.Jobs(name);
 
         await store.PutAsync(name + "/key", pear);
         await store.Map<string, Item>(name).PutAsync("map", pear);

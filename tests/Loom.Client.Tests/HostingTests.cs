@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Loom.Jobs;
 using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
@@ -27,10 +28,11 @@ internal sealed class HostingTests
         loom.AddDistributedCache(); // all that follows AddLoom works here too
         // end
 
+        loom.AddJobs();
         builder.Services.AddKeyedLoomClient("absent", options => options.Endpoints = [$"127.0.0.1:{FreePorts.Take()}"]);
         using IHost host = builder.Build();
         await host.StartAsync();
-        await host.Services.GetRequiredService<LoomJobs>().GetStatusAsync();
+        await host.Services.GetRequiredService<JobQueue>().GetStatusAsync();
         HealthCheckService checks = host.Services.GetRequiredService<HealthCheckService>();
         await Wait.UntilAsync(
             () => checks.CheckHealthAsync(check => check.Name == "loom-ready"),
@@ -54,7 +56,7 @@ internal sealed class HostingTests
         // using Loom;
         await using LoomClient store = new(new LoomClientOptions { Endpoints = endpoints, Datacenter = "east" });
         long visits = await store.IncrementAsync("visits", 1, ct);
-        await new LoomJobs(store, "mail").EnqueueAsync("ann@example.com", new() { Kind = "welcome" }, ct);
+        await new JobQueue(store, "mail").EnqueueAsync("ann@example.com", new() { Kind = "welcome" }, ct);
         // end
 
         Assert.That(visits, Is.EqualTo(1));

@@ -1,4 +1,6 @@
 using System.Reflection;
+using System.Text.Json;
+using Loom.Jobs;
 using Loom.Raft;
 using Loom.Server.Errors;
 using Loom.TestSupport;
@@ -13,6 +15,7 @@ public sealed class LayersTests
     [
         ("Loom.Raft", typeof(RaftNode).Assembly),
         ("Loom.Core", typeof(ILoomStore).Assembly),
+        ("Loom.Jobs", typeof(JobQueue).Assembly),
         ("Loom.Store", typeof(LoomStore).Assembly),
         ("Loom.Client", typeof(LoomClient).Assembly),
         ("Loom.AspNetCore", typeof(LoomEndpointRouteBuilderExtensions).Assembly),
@@ -54,7 +57,34 @@ public sealed class LayersTests
         );
     }
 
-    /// <summary>The quota knows backlogs (Model/Backlog in Loom.Core), and a queue of jobs is one.</summary>
+    /// <summary>A lock file lists all that a program gets with the project, and a locked restore proves that it is current.</summary>
+    [Test]
+    public void A_client_ships_neither_DotNext_nor_Cronos(
+        [Values("Loom.Core", "Loom.Client", "Loom.Extensions", "Loom.Orleans")] string project
+    )
+    {
+        string[] shipped = ShippedWith(project);
+
+        Assert.That(shipped, Does.Contain("loom.platform").And.None.Match("(?i)DotNext|Cronos"));
+    }
+
+    [Test]
+    public void Jobs_are_no_part_of([Values("Loom.Core", "Loom.Client", "Loom.Store")] string project)
+    {
+        Assembly assembly = Array.Find(Projects, one => one.Project == project).Assembly;
+        string root = Path.Combine(TestRun.Repository, "src", project);
+        string[] sources = Directory.GetFiles(root, "*.cs", SearchOption.AllDirectories);
+
+        Assert.That(ShippedWith(project), Does.Contain("loom.platform").And.Not.Contain("loom.jobs"));
+        Assert.That(assembly.GetReferencedAssemblies().Select(one => one.Name), Does.Not.Contain("Loom.Jobs"));
+        Assert.That(assembly.GetTypes().Select(type => type.FullName), Has.None.Contain("Job"));
+        Assert.That(
+            sources.Where(file => File.ReadAllText(file).Contains("loom/jobs", StringComparison.Ordinal)),
+            Is.Empty
+        );
+    }
+
+    /// <summary>The quota knows only the prefix of backlogs (Model/Backlog in Loom.Core).</summary>
     [Test]
     public void The_engine_knows_nothing_of_jobs([Values("Loom.Raft", "Loom.Store")] string project)
     {
@@ -66,6 +96,14 @@ public sealed class LayersTests
             sources.Where(file => File.ReadAllText(file).Contains("job", StringComparison.OrdinalIgnoreCase)),
             Is.Empty
         );
+    }
+
+    private static string[] ShippedWith(string project)
+    {
+        string path = Path.Combine(TestRun.Repository, "src", project, "packages.lock.json");
+        using JsonDocument file = JsonDocument.Parse(File.ReadAllText(path));
+        JsonElement frameworks = file.RootElement.GetProperty("dependencies");
+        return [.. frameworks.EnumerateObject().SelectMany(one => one.Value.EnumerateObject()).Select(one => one.Name)];
     }
 
     private static string Name(string folder) => folder.Length == 0 ? "(facade)" : folder;

@@ -1,5 +1,5 @@
 using System.Reflection;
-using Loom.Store.Tests.Jobs;
+using Loom.Jobs;
 using Loom.Store.Tests.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -49,10 +49,10 @@ internal sealed class StoreWithoutReplicaTests
     [Test]
     public async Task A_job()
     {
-        LoomJobs jobs = new(store, "mail");
+        JobQueue jobs = new(store, "mail");
         EnqueueResult added = await jobs.EnqueuePlainAsync("ann");
         await using ManualWorker worker = jobs.OpenManualWorker();
-        JobClaim job = await worker.NextAsync();
+        JobContext job = await worker.NextAsync();
         await job.CompleteAsync(t => t.Put("sent", job.GetPayload<string>()));
 
         Assert.That((await jobs.GetAsync(added.Id))!.Info.State, Is.EqualTo(JobState.Done));

@@ -1,3 +1,5 @@
+using Loom.Jobs;
+
 namespace Loom.TestSupport;
 
 /// <summary>Runs the jobs of a queue until it is disposed of. By default it is named w1, and nothing happens by time.</summary>
@@ -9,21 +11,21 @@ internal sealed class RunningWorker : IAsyncDisposable
     private readonly Task running;
 
     public RunningWorker(
-        LoomJobs queue,
-        Func<JobClaim, CancellationToken, Task> handler,
+        JobQueue queue,
+        Func<JobContext, CancellationToken, Task> handler,
         JobWorkerOptions? options = null
     )
     {
         options ??= new()
         {
             Name = "w1",
-            TimeToLive = Day,
+            LeaseTimeToLive = Day,
             RetryPolicy = (_, _) => Day,
         };
-        running = queue.RunAsync(handler, options, stop.Token);
+        running = queue.RunWorkerAsync(handler, options, stop.Token);
     }
 
-    public static Task UntilAsync(LoomJobs queue, string id, Func<JobInfo, bool> isReached) =>
+    public static Task UntilAsync(JobQueue queue, string id, Func<JobInfo, bool> isReached) =>
         Wait.UntilAsync(async () => (await queue.GetAsync(id))!.Info, isReached, job => $"{job}");
 
     public async ValueTask DisposeAsync()

@@ -1,3 +1,5 @@
+using Loom.Jobs;
+
 namespace Loom.Bench.Jobs;
 
 /// <summary>The calls of the loads that an older build makes in another way (bench/results/jobs-before.patch).</summary>
@@ -10,15 +12,15 @@ internal static class JobShapes
     private static readonly byte[] Payload = new byte[JobLoad.PayloadBytes];
     private static readonly string[] Names = [.. Enumerable.Range(1, Steps).Select(step => $"step{step}")];
 
-    public static ValueTask<EnqueueResult> EnqueueAsync(LoomJobs jobs) => jobs.EnqueueAsync(Payload, Options);
+    public static Task<EnqueueResult> EnqueueAsync(JobQueue jobs) => jobs.EnqueueAsync(Payload, Options);
 
-    public static async Task EnqueueManyAsync(LoomJobs jobs, int count) =>
+    public static async Task EnqueueManyAsync(JobQueue jobs, int count) =>
         await jobs.EnqueueManyAsync(Enumerable.Repeat(Payload, count), _ => Options);
 
-    public static ValueTask<EnqueueResult> EnqueueWithStepsAsync(LoomJobs jobs) => EnqueueAsync(jobs);
+    public static Task<EnqueueResult> EnqueueWithStepsAsync(JobQueue jobs) => EnqueueAsync(jobs);
 
     /// <summary>Returns whether the job's last step has run.</summary>
-    public static async Task<bool> RunStepsAsync(JobClaim job)
+    public static async Task<bool> RunStepsAsync(JobContext job)
     {
         foreach (string name in Names)
         {

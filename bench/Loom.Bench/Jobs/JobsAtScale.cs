@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Loom.Bench.Wan;
-using Loom.Store.Jobs;
+using Loom.Jobs;
 using static System.FormattableString;
 
 namespace Loom.Bench.Jobs;
@@ -13,7 +13,7 @@ internal static class JobsAtScale
     public static async Task<string> DelayedAsync(string root, int count, CancellationToken token)
     {
         await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }, token);
-        LoomJobs jobs = new(store, "q");
+        JobQueue jobs = new(store, "q");
         long empty = GC.GetTotalMemory(forceFullCollection: true);
         Stopwatch watch = Stopwatch.StartNew();
         foreach (int[] some in Enumerable.Range(0, count).Chunk(2000))
@@ -48,10 +48,10 @@ internal static class JobsAtScale
         Task[] workers =
         [
             .. stores.Select(store =>
-                new LoomJobs(store, "q").RunAsync(Note, new() { Concurrency = concurrency }, stop.Token)
+                new JobQueue(store, "q").RunWorkerAsync(Note, new() { MaxConcurrency = concurrency }, stop.Token)
             ),
         ];
-        LoomJobs jobs = new(stores[0], "q");
+        JobQueue jobs = new(stores[0], "q");
         int second = (DateTime.UtcNow.Second + 8) % 60;
         string cron = Invariant($"{second},{(second + 12) % 60} * * * * *");
         await Task.WhenAll(
@@ -59,7 +59,6 @@ internal static class JobsAtScale
                 .Range(0, Schedules)
                 .Select(i =>
                     jobs.ScheduleAsync(Invariant($"s{i}"), cron, i, new() { Kind = JobShapes.Options.Kind }, token)
-                        .AsTask()
                 )
         );
         await JobLoad.UntilAsync(
@@ -77,7 +76,7 @@ internal static class JobsAtScale
             $"{Schedules:N0} schedules that are due together, 30 ms between datacenters, three workers of {concurrency}: the last job began after {string.Join(", and then ", times)}."
         );
 
-        Task Note(JobClaim job, CancellationToken _)
+        Task Note(JobContext job, CancellationToken _)
         {
             lock (begun)
             {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.Jobs;
 
 namespace Loom.Bench.Jobs;
 
@@ -58,7 +59,7 @@ internal static class JobsCommand
     private static readonly Option<string> LoomWorkers = new("--loom-workers")
     {
         Description = "Concurrency of a member's worker; several: 16,128",
-        DefaultValueFactory = _ => $"{new JobWorkerOptions().Concurrency}",
+        DefaultValueFactory = _ => $"{new JobWorkerOptions().MaxConcurrency}",
     };
 
     private static readonly Option<string> HangfireWorkers = new("--hangfire-workers")

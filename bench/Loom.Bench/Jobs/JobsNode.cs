@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Loom.Bench.Cluster;
+using Loom.Jobs;
 using Loom.Raft;
 
 namespace Loom.Bench.Jobs;
@@ -47,7 +48,7 @@ internal sealed class JobsNode(ILoomReplica store)
         (await store.RangeAsync(new RangeQuery(range) { CountOnly = true }, ReadConsistency.Linearizable)).TotalCount;
 
     /// <summary>The jobs that wait or run.</summary>
-    public static async Task<long> OpenAsync(LoomJobs jobs)
+    public static async Task<long> OpenAsync(JobQueue jobs)
     {
         JobQueueStatus status = await jobs.GetStatusAsync();
         return status.Waiting + status.Running;

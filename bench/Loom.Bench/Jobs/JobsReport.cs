@@ -1,6 +1,7 @@
 using Hangfire;
 using Hangfire.PostgreSql;
 using Loom.Bench.Cluster;
+using Loom.Jobs;
 using static System.FormattableString;
 
 namespace Loom.Bench.Jobs;
@@ -44,7 +45,7 @@ internal static class JobsReport
                 $"Interleaved rounds: {options.Rounds} of {options.Measured.TotalSeconds} s, after a warm-up of {options.WarmUp.TotalSeconds} s. Ratio = median / the best median of Hangfire."
             ),
             "",
-            $"- Loom: three embedded members in three processes, with default options. A write is flushed on two of them. A worker runs {new JobWorkerOptions().Concurrency} jobs at once by default.",
+            $"- Loom: three embedded members in three processes, with default options. A write is flushed on two of them. A worker runs {new JobWorkerOptions().MaxConcurrency} jobs at once by default.",
             "  A job needs three writes, and one for each step. The writes of one process share log entries.",
             $"- Hangfire {VersionOf<BackgroundJobServer>()} with Hangfire.PostgreSql {VersionOf<PostgreSqlStorage>()}, in one process. PostgreSQL 15 has two standbys. A write is flushed on the primary and one standby.",
             "  Statements are prepared, the pool has 250 connections, and an idle worker polls every 50 ms.",
@@ -70,7 +71,7 @@ internal static class JobsReport
             "## Takeover",
             "",
             Invariant(
-                $"One member holds {options.Held:N0} jobs with progress. All options are the defaults: its lease lives {new JobWorkerOptions().TimeToLive.TotalSeconds} s."
+                $"One member holds {options.Held:N0} jobs with progress. All options are the defaults: its lease lives {new JobWorkerOptions().LeaseTimeToLive.TotalSeconds} s."
             ),
             "It gets kill -9 just after it has renewed the lease, which is the worst moment. The workers of the two others complete each job with a result key.",
             "",

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Jobs;
 
 namespace Loom.Bench.Jobs;
 
@@ -9,7 +10,7 @@ namespace Loom.Bench.Jobs;
 internal sealed class MemberLoad
 {
     private readonly bool hasSteps;
-    private readonly LoomJobs jobs;
+    private readonly JobQueue jobs;
     private readonly SemaphoreSlim places;
     private readonly CancellationTokenSource stopProducers = new();
     private readonly CancellationTokenSource stopWorkers = new();
@@ -22,10 +23,10 @@ internal sealed class MemberLoad
     {
         this.hasSteps = hasSteps;
         this.places = new SemaphoreSlim(places);
-        jobs = new LoomJobs(store, queue);
-        working = jobs.RunAsync(
+        jobs = new JobQueue(store, queue);
+        working = jobs.RunWorkerAsync(
             hasSteps ? HandleStepsAsync : HandleAsync,
-            new JobWorkerOptions { Concurrency = workers },
+            new JobWorkerOptions { MaxConcurrency = workers },
             stopWorkers.Token
         );
         producing = Task.WhenAll(Enumerable.Range(0, workers).Select(_ => Task.Run(ProduceAsync)));
@@ -72,14 +73,14 @@ internal sealed class MemberLoad
     /// The usual handler, which returns and leaves the completion to the worker. A worker has at most twice its
     /// concurrency of completions under way, and the run checks at its end that the queue is empty.
     /// </summary>
-    private Task HandleAsync(JobClaim job, CancellationToken token)
+    private Task HandleAsync(JobContext job, CancellationToken token)
     {
         Interlocked.Increment(ref completed);
         places.Release();
         return Task.CompletedTask;
     }
 
-    private async Task HandleStepsAsync(JobClaim job, CancellationToken token) =>
+    private async Task HandleStepsAsync(JobContext job, CancellationToken token) =>
         await (await JobShapes.RunStepsAsync(job) ? HandleAsync(job, token) : Task.CompletedTask);
 }
 

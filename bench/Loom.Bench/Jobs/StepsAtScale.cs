@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Loom.Bench.Wan;
+using Loom.Jobs;
 using Loom.Raft;
 using static System.FormattableString;
 
@@ -30,10 +31,10 @@ internal static class StepsAtScale
 
         async Task<double> MedianAsync(LoomStore store)
         {
-            LoomJobs jobs = new(store, "q");
+            JobQueue jobs = new(store, "q");
             List<long> begun = [];
             using CancellationTokenSource stop = new();
-            Task working = jobs.RunAsync(
+            Task working = jobs.RunWorkerAsync(
                 async (job, _) =>
                 {
                     for (int step = 0; step <= steps; step++)
@@ -47,7 +48,7 @@ internal static class StepsAtScale
                 },
                 stop.Token
             );
-            await jobs.WaitAsync((await JobShapes.EnqueueAsync(jobs)).Id, token);
+            await jobs.WaitForCompletionAsync((await JobShapes.EnqueueAsync(jobs)).Id, token);
             await stop.CancelAsync();
             await working;
             return begun.Zip(begun.Skip(1), Stopwatch.GetElapsedTime).Order().ElementAt(steps / 2).TotalMilliseconds;
@@ -58,9 +59,9 @@ internal static class StepsAtScale
     public static async Task<string> SignalsAsync(string root, int count, CancellationToken token)
     {
         await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }, token);
-        LoomJobs jobs = new(store, "q");
+        JobQueue jobs = new(store, "q");
         ConcurrentQueue<TimeSpan> wakes = [];
-        async Task HandleAsync(JobClaim job, CancellationToken _) =>
+        async Task HandleAsync(JobContext job, CancellationToken _) =>
             wakes.Enqueue(Stopwatch.GetElapsedTime(await job.WaitForSignalAsync<long>("go", TimeSpan.FromDays(3))));
         async Task<double> HeapAsync()
         {
@@ -71,10 +72,10 @@ internal static class StepsAtScale
         double empty = await HeapAsync();
         using CancellationTokenSource stopFirst = new(),
             stopSecond = new();
-        Task working = jobs.RunAsync(HandleAsync, new() { Concurrency = 256 }, stopFirst.Token);
+        Task working = jobs.RunWorkerAsync(HandleAsync, new() { MaxConcurrency = 256 }, stopFirst.Token);
         foreach (int[] some in Enumerable.Range(0, count).Chunk(2000))
         {
-            await jobs.EnqueueManyAsync(some, i => JobShapes.Options with { Key = $"{i}" }, token);
+            await jobs.EnqueueManyAsync(some, i => JobShapes.Options with { Id = $"{i}" }, token);
             await JobLoad.UntilAsync(
                 "the jobs to wait",
                 async () => await JobsNode.CountAsync(store, jobs.Keys.Parked.All) > some[^1],
@@ -86,14 +87,14 @@ internal static class StepsAtScale
         await stopFirst.CancelAsync();
         await working;
         double without = await HeapAsync();
-        working = jobs.RunAsync(HandleAsync, stopSecond.Token);
+        working = jobs.RunWorkerAsync(HandleAsync, stopSecond.Token);
         double withSecond = await HeapAsync();
 
         await Parallel.ForAsync(
             0,
             count,
             new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = token },
-            (i, ct) => jobs.SignalAsync($"{i}", "go", Stopwatch.GetTimestamp(), ct)
+            async (i, ct) => await jobs.SignalAsync($"{i}", "go", Stopwatch.GetTimestamp(), ct)
         );
         await JobLoad.UntilAsync("the last wake", () => Task.FromResult(wakes.Count >= count), token);
         await stopSecond.CancelAsync();

@@ -1,5 +1,5 @@
 using System.Text;
-using Loom.Store.Jobs;
+using Loom.Jobs;
 
 namespace Loom.Bench.Jobs;
 
@@ -8,7 +8,7 @@ internal sealed class TakeoverJobs(ILoomReplica store)
 {
     private const string Results = "results/";
     private static readonly ParallelOptions SideBySide = new() { MaxDegreeOfParallelism = 64 };
-    private readonly LoomJobs jobs = new(store, "takeover");
+    private readonly JobQueue jobs = new(store, "takeover");
     private Task working = Task.CompletedTask;
     private int finished;
 
@@ -16,17 +16,17 @@ internal sealed class TakeoverJobs(ILoomReplica store)
     public async Task HoldAsync(int count)
     {
         await Parallel.ForAsync(0, count, SideBySide, async (i, token) =>
-            await jobs.EnqueueAsync(new byte[JobLoad.PayloadBytes], JobShapes.Options with { Key = IdOf(i) }, token)
+            await jobs.EnqueueAsync(new byte[JobLoad.PayloadBytes], JobShapes.Options with { Id = IdOf(i) }, token)
         );
         int saved = 0;
-        working = jobs.RunAsync(
+        working = jobs.RunWorkerAsync(
             async (job, token) =>
             {
                 await job.HeartbeatAsync(ProgressOf(job.Id), token);
                 Interlocked.Increment(ref saved);
                 await Task.Delay(Timeout.Infinite, token);
             },
-            new() { Concurrency = count }
+            new() { MaxConcurrency = count }
         );
         await JobLoad.UntilAsync(
             "the progress of all jobs",
@@ -53,7 +53,7 @@ internal sealed class TakeoverJobs(ILoomReplica store)
         );
     }
 
-    public void StartWorker() => working = jobs.RunAsync(FinishAsync);
+    public void StartWorker() => working = jobs.RunWorkerAsync(FinishAsync);
 
     /// <summary>How many completions of this member are durable.</summary>
     public int Finished()
@@ -89,7 +89,7 @@ internal sealed class TakeoverJobs(ILoomReplica store)
     private static byte[] ResultKey(string id) => Encoding.UTF8.GetBytes(Results + id);
 
     /// <summary>The result is the progress that this attempt found. It has no condition, so a second one would show.</summary>
-    private async Task FinishAsync(JobClaim job, CancellationToken token)
+    private async Task FinishAsync(JobContext job, CancellationToken token)
     {
         await job.CompleteAsync(transaction => transaction.Put(ResultKey(job.Id), job.Progress), token);
         Interlocked.Increment(ref finished);

@@ -1,11 +1,12 @@
 using System.Diagnostics;
+using Loom.Jobs;
 
 namespace Loom.Bench.Jobs;
 
 /// <summary>A member works off jobs that are all there before the clock starts.</summary>
 internal static class WaitingJobs
 {
-    public static async Task FillAsync(LoomJobs jobs, int count)
+    public static async Task FillAsync(JobQueue jobs, int count)
     {
         foreach (int[] some in Enumerable.Range(0, count).Chunk(1000))
         {
@@ -14,15 +15,15 @@ internal static class WaitingJobs
     }
 
     /// <summary>Returns the seconds from the worker's start until the last completion is durable.</summary>
-    public static async Task<double> DrainAsync(LoomJobs jobs, int workers, int count)
+    public static async Task<double> DrainAsync(JobQueue jobs, int workers, int count)
     {
         using CancellationTokenSource stop = new();
         TaskCompletionSource last = new(TaskCreationOptions.RunContinuationsAsynchronously);
         int left = count;
         Stopwatch watch = Stopwatch.StartNew();
-        Task working = jobs.RunAsync(
+        Task working = jobs.RunWorkerAsync(
             (_, _) => Task.FromResult(Interlocked.Decrement(ref left) == 0 && last.TrySetResult()),
-            new() { Concurrency = workers },
+            new() { MaxConcurrency = workers },
             stop.Token
         );
         await Task.WhenAny(last.Task, working).WaitAsync(JobLoad.Timeout);

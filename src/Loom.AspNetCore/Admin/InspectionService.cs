@@ -3,9 +3,9 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Admin;
+using Loom.Jobs;
 using Loom.Raft;
 using Loom.Store.Inspection;
-using Loom.Store.Jobs;
 
 namespace Loom.AspNetCore.Admin;
 
@@ -25,7 +25,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             DoctorRpc.Wait(request.WaitMilliseconds),
             context.CancellationToken
         );
-        byte[] json = JsonSerializer.SerializeToUtf8Bytes(facts, ReportJson.Default.ClusterReport);
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(facts, ClusterReportJson.Default.ClusterReport);
         return new ExamineResponse { Facts = UnsafeByteOperations.UnsafeWrap(json) };
     }
 

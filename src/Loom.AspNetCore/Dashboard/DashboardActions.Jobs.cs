@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Loom.Store.Jobs;
+using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -10,7 +10,7 @@ internal sealed partial class DashboardActions
     public async Task<JsonObject> SteerAsync(DashboardCall call, ConnectionInfo connection)
     {
         await call.Store.Auth.RequireRootAsync(call.Token);
-        LoomJobs queue = DashboardJobs.Queue(call, (write, token) => call.Store.TransactAsync(write, null, token));
+        JobQueue queue = DashboardJobs.Queue(call, (write, token) => call.Store.TransactAsync(write, null, token));
         string action = call.Text("action");
         (string effect, Func<Task> apply) = await PlanAsync(call, queue, action);
         if (call.IsSet("apply"))
@@ -26,16 +26,16 @@ internal sealed partial class DashboardActions
 
     private static async Task<(string Effect, Func<Task> Apply)> PlanAsync(
         DashboardCall call,
-        LoomJobs queue,
+        JobQueue queue,
         string action
     ) =>
         action switch
         {
             "pause" => (
                 "No worker on any server begins a job of this queue. Jobs that run go on, and new ones are taken in.",
-                () => queue.PauseAsync(call.Token).AsTask()
+                () => queue.PauseAsync(call.Token)
             ),
-            "resume" => ("Workers begin the jobs of this queue again.", () => queue.ResumeAsync(call.Token).AsTask()),
+            "resume" => ("Workers begin the jobs of this queue again.", () => queue.ResumeAsync(call.Token)),
             "retry" => await PlanEachAsync(call, queue, job => EffectOfRetryAsync(call, job), queue.RetryAsync),
             "cancel" => await PlanEachAsync(call, queue, job => new(EffectOfCancel(job)), queue.CancelAsync),
             "retry-all" => await PlanAllAsync(
@@ -67,9 +67,9 @@ internal sealed partial class DashboardActions
     /// <summary>If the action does not fit one of the jobs, it is refused for all.</summary>
     private static async Task<(string, Func<Task>)> PlanEachAsync(
         DashboardCall call,
-        LoomJobs queue,
+        JobQueue queue,
         Func<StoredJob, ValueTask<string>> effectOf,
-        Func<string, CancellationToken, ValueTask<bool>> change
+        Func<string, CancellationToken, Task<bool>> change
     )
     {
         // A line break is in no id, so what follows the last row is refused.
@@ -87,7 +87,7 @@ internal sealed partial class DashboardActions
 
         async Task ApplyAsync()
         {
-            bool[] changed = await Task.WhenAll(ids.Select(id => change(id, call.Token).AsTask()));
+            bool[] changed = await Task.WhenAll(ids.Select(id => change(id, call.Token)));
             if (changed.Count(one => !one) is > 0 and int left)
             {
                 throw left == ids.Length
@@ -104,19 +104,19 @@ internal sealed partial class DashboardActions
         DashboardCall call,
         JobState[] states,
         string effect,
-        Func<JobFilter, CancellationToken, ValueTask<long>> change
+        Func<JobFilter, CancellationToken, Task<long>> change
     )
     {
         JobFilter filter = DashboardJobList.FilterOf(call);
         return states.Contains(filter.State!.Value)
             ? (
                 $"All {call.Text("state")} jobs of this queue that match the filter (now {await DashboardJobList.CountAsync(call)}) {effect}",
-                () => change(filter, call.Token).AsTask()
+                () => change(filter, call.Token)
             )
             : throw DashboardRefusal.Wrong($"This action is not for {call.Text("state")} jobs.");
     }
 
-    private static (string, Func<Task>) PlanPause(DashboardCall call, LoomJobs queue, bool isPaused) =>
+    private static (string, Func<Task>) PlanPause(DashboardCall call, JobQueue queue, bool isPaused) =>
         !JobKeys.IsName(call.Text("id")) || call.Store.Get(queue.Keys.Schedule[call.Text("id")]) is null
             ? throw NoSchedule()
             : (
@@ -132,7 +132,7 @@ internal sealed partial class DashboardActions
     private static DashboardRefusal NoSchedule() =>
         new(StatusCodes.Status404NotFound, "The queue has no such schedule.");
 
-    private static async Task<(string, Func<Task>)> PlanTriggerAsync(DashboardCall call, LoomJobs queue)
+    private static async Task<(string, Func<Task>)> PlanTriggerAsync(DashboardCall call, JobQueue queue)
     {
         Transaction trigger = await queue.PrepareTriggerAsync(call.Text("id"), call.Token) ?? throw NoSchedule();
         await RequireAsync(trigger with { Success = [] });

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Loom.Store.Jobs;
+using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -15,7 +15,7 @@ internal static class DashboardJob
 
     public static async Task<JsonObject> ReadAsync(DashboardCall call)
     {
-        LoomJobs queue = DashboardJobs.Queue(call, QueueSurvey.Local(call.Store));
+        JobQueue queue = DashboardJobs.Queue(call, QueueSurvey.Local(call.Store));
         StoredJob stored = await RequireAsync(queue, call.Text("id"), call.Token);
         JobDetails job = await queue.GetAsync(stored.Id, call.Token) ?? throw Unknown();
         JsonObject response = DashboardJobs.Row(job.Info);
@@ -23,7 +23,7 @@ internal static class DashboardJob
         response["failures"] = DashboardCall.List(job.Info.Failures.Select(Failure));
         response["priority"] = job.Info.Priority;
         response["deadline"] = job.Info.Deadline?.ToUnixTimeMilliseconds();
-        response["parent"] = job.Info.Parent;
+        response["parent"] = job.Info.ParentId;
         response["parentQueue"] = DashboardJobs.Cut(job.Info.ParentQueue);
         response["awaitsUndo"] = stored.Record.AwaitsUndo;
         response["payload"] = Value(job.Payload);
@@ -33,7 +33,7 @@ internal static class DashboardJob
         return response;
     }
 
-    public static async Task<StoredJob> RequireAsync(LoomJobs queue, string id, CancellationToken token)
+    public static async Task<StoredJob> RequireAsync(JobQueue queue, string id, CancellationToken token)
     {
         try
         {
@@ -99,9 +99,9 @@ internal static class DashboardJob
     private static int Urgency(JobStep step) =>
         step switch
         {
-            { Undo: JobUndoState.Failed } => 0,
+            { UndoState: JobUndoState.Failed } => 0,
             { State: JobState.Dead } => 1,
-            { State: JobState.Waiting or JobState.Running } or { Undo: JobUndoState.Running } => 2,
+            { State: JobState.Waiting or JobState.Running } or { UndoState: JobUndoState.Running } => 2,
             _ => 3,
         };
 
@@ -117,8 +117,8 @@ internal static class DashboardJob
             ["due"] = step.DueAt?.ToUnixTimeMilliseconds(),
             ["worker"] = DashboardJobs.Cut(step.Worker),
             ["error"] = DashboardJobs.FirstLine(step.Error),
-            ["queue"] = DashboardJobs.Cut(step.Queue),
-            ["undo"] = DashboardJobs.Text(step.Undo),
+            ["queue"] = DashboardJobs.Cut(step.ChildQueue),
+            ["undo"] = DashboardJobs.Text(step.UndoState),
             ["undone"] = step.UndoneAt?.ToUnixTimeMilliseconds(),
         };
 }

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Loom.Store.Jobs;
+using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -53,14 +53,14 @@ internal static class DashboardJobList
                 ?? throw DashboardRefusal.Wrong("The state must be running, waiting, dead, cancelled or done."),
             IdPrefix = call.Text("prefix"),
             Kind = Given("jobKind"),
-            Key = Given("key"),
-            Error = Given("error"),
+            OrderOrConcurrencyKey = Given("key"),
+            ErrorContains = Given("error"),
         };
     }
 
     private static async Task<(List<JobInfo>, bool IsCut)> SearchAsync(DashboardCall call, bool newestFirst, int most)
     {
-        LoomJobs queue = DashboardJobs.Queue(call, DashboardJobs.Bounded(call, MostRead));
+        JobQueue queue = DashboardJobs.Queue(call, DashboardJobs.Bounded(call, MostRead));
         List<JobInfo> jobs = [];
         try
         {

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
-using Loom.Store.Jobs;
-using Loom.Store.Model;
+using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -23,9 +22,9 @@ internal static class DashboardJobs
             ? ([one], false)
             : QueueSurvey.NamesOf(call.Store);
         List<JsonNode> rows = [];
-        foreach (LoomJobs queue in names.Select(name => Queue(name, QueueSurvey.Local(call.Store), call.Store.Time)))
+        foreach (JobQueue queue in names.Select(name => Queue(name, QueueSurvey.Local(call.Store), call.Store.Time)))
         {
-            JobRate? rate = new QueueControl()
+            JobRateLimit? rate = new QueueControl()
                 .With(QueueControl.Rate, call.Store.Get(queue.Keys.Control[QueueControl.Rate]))
                 .MostInPeriod;
             QueueReport status = await QueueSurvey.OfAsync(call.Store, queue, call.Token);
@@ -65,9 +64,9 @@ internal static class DashboardJobs
                 ["cron"] = Cut(schedule.Cron),
                 ["zone"] = Cut(schedule.Options.TimeZone),
                 ["kind"] = Cut(schedule.Options.Kind),
-                ["next"] = schedule.Next.ToUnixTimeMilliseconds(),
+                ["next"] = schedule.NextRunAt.ToUnixTimeMilliseconds(),
                 ["paused"] = schedule.IsPaused,
-                ["last"] = Cut(schedule.LastJob, LongestId),
+                ["last"] = Cut(schedule.LastJobId, LongestId),
             });
         return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.HasMore };
     }
@@ -75,7 +74,7 @@ internal static class DashboardJobs
     /// <summary>The workers of <c>queue</c>. Processes may share a name, so their jobs are counted by the worker's id.</summary>
     public static async Task<JsonObject> WorkersAsync(DashboardCall call)
     {
-        LoomJobs queue = Queue(call, QueueSurvey.Local(call.Store));
+        JobQueue queue = Queue(call, QueueSurvey.Local(call.Store));
         List<long> claims = await queue
             .Reads.PairsAsync(queue.Keys.Running.All, call.Token)
             .Take(MostClaims + 1)
@@ -139,7 +138,7 @@ internal static class DashboardJobs
         };
     }
 
-    public static LoomJobs Queue(DashboardCall call, TransactionRunner run) =>
+    public static JobQueue Queue(DashboardCall call, TransactionRunner run) =>
         Queue(call.Text("queue"), run, call.Store.Time);
 
     /// <summary>Any client may have written a record, so its texts have no bound of their own.</summary>
@@ -170,11 +169,11 @@ internal static class DashboardJobs
             ["error"] = FirstLine(job.Error),
         };
 
-    public static LoomJobs Queue(string name, TransactionRunner run, TimeProvider time)
+    public static JobQueue Queue(string name, TransactionRunner run, TimeProvider time)
     {
         try
         {
-            return new LoomJobs(run, name, time);
+            return new JobQueue(run, name, time);
         }
         catch (ArgumentException)
         {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.AspNetCore.Admin;
 using Loom.Raft.Model;
 using Loom.Store.Inspection;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.AspNetCore.Admin;
 using Loom.Raft;
 using Loom.Store.Inspection;
 

@@ -1,4 +1,4 @@
-using Loom.Store.Inspection;
+using Loom.AspNetCore.Admin;
 
 namespace Loom.AspNetCore.Doctor;
 

@@ -1,3 +1,4 @@
+using Loom.AspNetCore.Admin;
 using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;

@@ -1,3 +1,4 @@
+using Loom.AspNetCore.Admin;
 using Loom.Raft;
 using Loom.Store.Inspection;
 using Loom.Store.Model;

@@ -1,4 +1,4 @@
-using Loom.Store.Model;
+using Loom.Jobs;
 
 namespace Loom.AspNetCore.Doctor;
 

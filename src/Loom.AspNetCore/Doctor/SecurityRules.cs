@@ -1,5 +1,5 @@
+using Loom.AspNetCore.Admin;
 using Loom.Store.Diagnostics;
-using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;
 

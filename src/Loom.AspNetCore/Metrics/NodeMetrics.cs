@@ -1,8 +1,7 @@
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
-using Loom.Store.Jobs;
-using Loom.Store.Model;
+using Loom.Jobs;
 
 namespace Loom.AspNetCore.Metrics;
 

@@ -1,5 +1,5 @@
 using Loom.AspNetCore.Counting;
-using Loom.Store.Model;
+using Loom.Jobs;
 
 namespace Loom.AspNetCore.Metrics;
 

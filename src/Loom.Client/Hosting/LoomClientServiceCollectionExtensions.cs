@@ -68,7 +68,7 @@ public static class LoomClientServiceCollectionExtensions
         LoomBuilder builder = new(services, name);
         if (!services.Any(service => service.ServiceType == typeof(ClientStart) && key.Equals(service.ServiceKey)))
         {
-            StoreServices.AddQueues(services, name);
+            StoreServices.TakeName(services, name);
             services
                 .AddOptions<LoomClientOptions>(key)
                 .PostConfigure<IServiceProvider>(

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom;
 
 /// <summary>What <c>AddLoom</c> returns: extensions hang on to it.</summary>
-public sealed partial class LoomBuilder
+public sealed class LoomBuilder
 {
     internal LoomBuilder(IServiceCollection services, string? name = null) => (Services, Name) = (services, name);
 
@@ -102,6 +102,6 @@ public sealed partial class LoomBuilder
     internal static ILoomStore StoreIn(IServiceProvider provider, string? name) =>
         name is null ? provider.GetRequiredService<ILoomStore>() : provider.GetRequiredKeyedService<ILoomStore>(name);
 
-    private Task OpenedOf(IServiceProvider provider) =>
+    internal Task OpenedOf(IServiceProvider provider) =>
         provider.GetKeyedService<IStoreOpening>(StoreServices.KeyOf(Name))?.Opened ?? Task.CompletedTask;
 }

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Loom.Store.Hosting;
 
@@ -8,9 +7,9 @@ internal static class StoreServices
 {
     public static string KeyOf(string? name) => name ?? "";
 
-    /// <summary>What a replica and a client have in common. It comes before the store itself is added.</summary>
+    /// <summary>Reserves the name for one store, which is a replica or a client. Call it before the store itself is added.</summary>
     /// <exception cref="InvalidOperationException">The name has a store of the other kind.</exception>
-    public static void AddQueues(IServiceCollection services, string? name)
+    public static void TakeName(IServiceCollection services, string? name)
     {
         if (services.Any(service => service.ServiceType == typeof(StoreName) && KeyOf(name).Equals(service.ServiceKey)))
         {
@@ -20,13 +19,6 @@ internal static class StoreServices
         }
 
         services.AddKeyedSingleton<StoreName>(KeyOf(name));
-        services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, queue) =>
-            LoomBuilder.QueueIn(provider, $"{queue}")
-        );
-        if (name is null)
-        {
-            services.TryAddSingleton(provider => provider.GetRequiredKeyedService<LoomJobs>(LoomBuilder.DefaultQueue));
-        }
     }
 
     /// <summary>Marks a name as taken.</summary>

@@ -6,9 +6,6 @@ namespace Loom.Store.Locks;
 /// </summary>
 internal interface IBrakedClock
 {
-    /// <summary>A worker drops a job after each step that it has recorded, as if it had died.</summary>
-    bool KillsAfterEachStep { get; }
-
     /// <summary>The clock stands still until the brake is moved or disposed of.</summary>
     IClockBrake Brake();
 

@@ -3,84 +3,81 @@ using System.Text;
 namespace Loom.Store.Model;
 
 /// <summary>
-/// A backlog is work in the store that drains only by more writes, as a queue of jobs does. So a replica keeps a reserve
-/// of its quota from writes that add to a backlog (J5). It may also drop the young history of a backlog's keys.
+/// Keeps a reserve of the quota for the work that Loom's packages store under the prefix <c>loom/</c> (rule J5).
 /// </summary>
 /// <remarks>
-/// The keys of a write decide, and no flag does. So the rule also holds for a caller of etcd's API.
-/// The keys of a backlog are <c>ROOT NAME/…</c>, and its name has no slash.
+/// A backlog is stored work that drains only by more writes: a worker must write to take an item, and again to finish
+/// it. If new work could fill the whole quota, those writes would be refused, and the store would stay full for ever.
+/// So a replica refuses new work from four fifths of the quota on, and may drop the young history of the prefix.
+/// <para>
+/// The replica knows nothing of the keys below the prefix. It reads two things from the conditions of a transaction:
+/// <see cref="IsNewWork"/> marks new work, and a fence on a key of the prefix marks the write of a worker. Conditions
+/// reach the replica unchanged from every kind of client, so the rule needs no flag in the protocol.
+/// </para>
 /// </remarks>
 internal static class Backlog
 {
-    public const string Root = "loom/jobs/";
+    public const string Prefix = "loom/";
 
-    /// <summary>Follows the name in the key of an item. A write that adds the item requires that key to be absent.</summary>
-    public const string Item = "/live/job/";
+    private static readonly byte[] PrefixBytes = Encoding.UTF8.GetBytes(Prefix);
 
-    /// <summary>Follows the name in the key of a claim. A write of the claim's holder requires that key to exist.</summary>
-    public const string Claim = "/live/claim/";
-
-    private static readonly byte[] RootBytes = Encoding.UTF8.GetBytes(Root);
-    private static readonly byte[] ItemBytes = Encoding.UTF8.GetBytes(Item);
-    private static readonly byte[] ClaimBytes = Encoding.UTF8.GetBytes(Claim);
-
-    public static bool HasKey(ReadOnlySpan<byte> key) => key.StartsWith(RootBytes);
+    public static bool HasKey(ReadOnlySpan<byte> key) => key.StartsWith(PrefixBytes);
 
     /// <summary>
-    /// The part of the quota that a transaction must leave free. The holder of a claim may use all of the quota: if its
-    /// write were refused, its item could not end.
+    /// A condition that holds while the key is absent, and that marks its transaction as new work. It is spelt "version
+    /// less than 1", which tells it from the usual check that a key is missing.
+    /// </summary>
+    public static Compare IsNewWork(byte[] key) => Conditions.Version(key) < 1;
+
+    /// <summary>
+    /// Returns the bytes of the quota that a transaction must leave free. A worker may use all of the quota, even to add
+    /// work, because it could not finish its item if that write were refused.
     /// </summary>
     public static long ReserveFor(Transaction transaction, long quota) =>
-        AddsItem(transaction) ? Math.Max(0, quota / 5) : 0;
+        AddsWork(transaction) ? Math.Max(0, quota / 5) : 0;
 
     /// <summary>The refusal of a write that would use the reserve.</summary>
     public static LoomException NoRoom(long bytes, long quota) =>
         new(
             LoomErrorCode.NoSpace,
-            $"The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
+            $"The data has {bytes} bytes, and new work in queues may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let the workers finish queued work, cancel and remove some, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
         );
 
-    private static bool AddsItem(Transaction transaction)
+    private static bool AddsWork(Transaction transaction)
     {
-        // A holder's condition comes before those of the write that it guards.
+        // A fence comes before the conditions of the write that it guards, so the first match decides.
         for (int i = 0; i < transaction.Compares.Count; i++)
         {
             Compare compare = transaction.Compares[i];
-            if (compare.Number > 0 ? Names(compare, ClaimBytes) : IsAbsence(compare))
+            if (!HasKey(compare.Range.Start.Span))
             {
-                return compare.Number == 0;
+                continue;
+            }
+
+            if (compare is { Target: CompareTarget.Create, Operator: CompareOperator.Equal, Number: > 0 })
+            {
+                return false;
+            }
+
+            if (compare is { Target: CompareTarget.Version, Operator: CompareOperator.Less, Number: 1 })
+            {
+                return true;
             }
         }
 
-        return AddsItem(transaction.Success) || AddsItem(transaction.Failure);
+        return AddsWork(transaction.Success) || AddsWork(transaction.Failure);
     }
 
-    private static bool AddsItem(IReadOnlyList<Operation> branch)
+    private static bool AddsWork(IReadOnlyList<Operation> branch)
     {
         for (int i = 0; i < branch.Count; i++)
         {
-            if (branch[i] is NestedOperation nested && AddsItem(nested.Transaction))
+            if (branch[i] is NestedOperation nested && AddsWork(nested.Transaction))
             {
                 return true;
             }
         }
 
         return false;
-    }
-
-    private static bool IsAbsence(Compare compare) =>
-        compare is { Target: CompareTarget.Create, Number: 0 } && Names(compare, ItemBytes);
-
-    private static bool Names(Compare compare, ReadOnlySpan<byte> family)
-    {
-        ReadOnlySpan<byte> key = compare.Range.Start.Span;
-        if (compare.Operator != CompareOperator.Equal || !HasKey(key))
-        {
-            return false;
-        }
-
-        // The name has no slash, but the id of an item may.
-        key = key[RootBytes.Length..];
-        return key[Math.Max(0, key.IndexOf((byte)'/'))..].StartsWith(family);
     }
 }

@@ -274,16 +274,16 @@ internal static class ErrorTable
             "When all writers have the index, call LoomIndex.RebuildAsync and wait for the end."
         ),
         new(
-            LoomErrorCode.JobKeyTaken,
-            "job key taken",
-            "A transaction has enqueued a job whose key the queue has. Nothing of the transaction was applied.",
-            "Use another key, or set JobOptions.Replace or JobOptions.SkipIfTaken."
+            LoomErrorCode.JobAlreadyExists,
+            "job already exists",
+            "A transaction has enqueued a job whose id the queue already has. Nothing of the transaction was applied.",
+            "Use another id, or set JobOptions.ReplaceExisting or JobOptions.SkipIfExists."
         ),
         new(
             LoomErrorCode.SignalRefused,
             "signal refused",
             "The job is unknown or has ended, the signal has another value, or its wait has timed out. Nothing was applied.",
-            "Check the id and the queue. LoomJobs.ListStepsAsync shows what the job has received."
+            "Check the id and the queue. JobQueue.ListStepsAsync shows what the job has received."
         ),
         new(
             LoomErrorCode.Overflow,

@@ -221,8 +221,8 @@ public enum LoomErrorCode
     /// <summary>An index was added to a map that has records, and no rebuild has ended since.</summary>
     IndexNotBuilt = 1094,
 
-    /// <summary>A transaction has enqueued a job whose key the queue has. Nothing of the transaction was applied.</summary>
-    JobKeyTaken = 1095,
+    /// <summary>A transaction has enqueued a job whose id the queue already has. Nothing of the transaction was applied.</summary>
+    JobAlreadyExists = 1095,
 
     /// <summary>The job is unknown or has ended, the signal has another value, or its wait is over. Nothing was applied.</summary>
     SignalRefused = 1096,

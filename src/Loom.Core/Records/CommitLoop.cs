@@ -8,7 +8,7 @@ namespace Loom.Store.Records;
 /// comes between the two (X3).
 /// </summary>
 /// <param name="Store">What the function reads.</param>
-/// <param name="Send">Adds to each transaction and sends it, as a fence or a job does. Null: the store takes it.</param>
+/// <param name="Send">Adds to each transaction and sends it, as a fence does. Null: the store takes it.</param>
 internal readonly record struct CommitLoop(
     ILoomStore Store,
     Func<Transaction, CancellationToken, ValueTask<TransactionResult>>? Send

@@ -19,7 +19,7 @@ public sealed partial class LoomTransaction
 
     internal TransactionReads Reads { get; }
 
-    /// <summary>A job was given a time before the store knew the date of the cluster. The function then runs once more.</summary>
+    /// <summary>A write depends on the date, and the store did not know the date of the cluster yet. The function then runs once more.</summary>
     internal bool LacksDate { get; set; }
 
     internal Reader Reader => new(Reads.Store, Reads);

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.IO.Hashing;
 using System.Text;
-using Loom.Store.Jobs;
+using Loom.Jobs;
 
 namespace Loom.Server.Demo;
 
@@ -20,7 +20,7 @@ internal sealed class DemoApplication : IAsyncDisposable
     private readonly DemoCluster cluster;
     private readonly DemoLedger ledger;
     private readonly LoomClient client;
-    private readonly LoomJobs jobs;
+    private readonly JobQueue jobs;
     private readonly string site;
     private readonly int seed;
     private long nextId;
@@ -123,7 +123,7 @@ internal sealed class DemoApplication : IAsyncDisposable
         {
             string task = $"{id}-{t}";
             create.Add(new PutOperation(Bytes("tasks/" + task), DemoDocuments.Task(task, id, "QUEUED", "", 0)));
-            NewJob job = jobs.Prepare(Bytes(id), new JobOptions { Key = task, Kind = DemoWorker.Kind });
+            NewJob job = jobs.Prepare(Bytes(id), new JobOptions { Id = task, Kind = DemoWorker.Kind });
             create.Add(new NestedOperation(JobWrites.AddIfFree(jobs.Keys, job)));
         }
 

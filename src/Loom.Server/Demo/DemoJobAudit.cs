@@ -1,3 +1,5 @@
+using Loom.Jobs;
+
 namespace Loom.Server.Demo;
 
 /// <summary>What became of the demo's jobs.</summary>
@@ -25,7 +27,7 @@ internal sealed class DemoJobAudit(ILoomStore store)
     // Counted from the last job that ended.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    private readonly LoomJobs queue = new(store, DemoWorker.Queue);
+    private readonly JobQueue queue = new(store, DemoWorker.Queue);
 
     public async Task<JobAuditResult> RunAsync(CancellationToken token)
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Jobs;
 using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;
@@ -137,7 +138,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
     /// <summary>A standby that runs a job, outside of the datacenter that will be killed. Windows has no such signal.</summary>
     private async Task FreezeAWorkerAsync(TimeSpan latest, CancellationToken token)
     {
-        LoomJobs queue = new(applications[0].Store, DemoWorker.Queue);
+        JobQueue queue = new(applications[0].Store, DemoWorker.Queue);
         while (clock.Elapsed < latest && !quit && !OperatingSystem.IsWindows())
         {
             string doomed = await cluster.LeaderDatacenterAsync(token);

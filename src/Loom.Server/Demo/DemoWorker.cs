@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.Jobs;
 
 namespace Loom.Server.Demo;
 
@@ -23,17 +24,17 @@ internal static class DemoWorker
     {
         JobWorkerOptions options = new()
         {
-            Concurrency = 3,
-            TimeToLive = TimeToLive,
+            MaxConcurrency = 3,
+            LeaseTimeToLive = TimeToLive,
             TakeoverDelay = StepTime,
             LoggerFactory = logs,
         };
-        await new LoomJobs(store, Queue)
-            .RunAsync((job, token) => WorkAsync(store, job, token), options)
+        await new JobQueue(store, Queue)
+            .RunWorkerAsync((job, token) => WorkAsync(store, job, token), options)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static async Task WorkAsync(ILoomReplica store, JobClaim job, CancellationToken token)
+    private static async Task WorkAsync(ILoomReplica store, JobContext job, CancellationToken token)
     {
         (string worker, string cluster) = (job.Info.Worker!, Encoding.UTF8.GetString(job.Payload.Span));
         byte[] task = Bytes("tasks/" + job.Id);
@@ -45,8 +46,10 @@ internal static class DemoWorker
 
         await job.CompleteAsync(
             t =>
-                t.Put(task, Status("COMPLETE"))
-                    .Put(Bytes("nodes/" + job.Id), DemoDocuments.Node(job.Id, cluster, "ACTIVE", Random.Shared)),
+            {
+                t.Put(task, Status("COMPLETE"));
+                t.Put(Bytes("nodes/" + job.Id), DemoDocuments.Node(job.Id, cluster, "ACTIVE", Random.Shared));
+            },
             token
         );
 
@@ -60,7 +63,9 @@ internal static class DemoWorker
             }
             catch (FenceLostException)
             {
-                await InsistAsync(() => store.PutAsync(Bytes($"refused/{job.Id}/{job.Token.Revision}"), Bytes(worker)));
+                await InsistAsync(() =>
+                    store.PutAsync(Bytes($"refused/{job.Id}/{job.FencingToken.Revision}"), Bytes(worker))
+                );
             }
 
             job.CommitWithStep(t => t.Put(Bytes($"steps/{job.Id}/{step}"), Bytes(worker)));

@@ -22,7 +22,7 @@ internal static class StoreRegistration
         string key = KeyOf(name);
         if (!services.Any(service => service.ServiceType == typeof(StoreStart) && key.Equals(service.ServiceKey)))
         {
-            AddQueues(services, name);
+            TakeName(services, name);
             AddOptions(services, name);
             AddStore(services, name);
             AddHealthChecks(services, name);

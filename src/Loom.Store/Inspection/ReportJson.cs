@@ -14,7 +14,7 @@ namespace Loom.Store.Inspection;
     RespectNullableAnnotations = true,
     GenerationMode = JsonSourceGenerationMode.Metadata
 )]
-[JsonSerializable(typeof(ClusterReport))]
+[JsonSerializable(typeof(MemberReport))]
 internal sealed partial class ReportJson : JsonSerializerContext
 {
     public static byte[] Write(MemberReport report) =>

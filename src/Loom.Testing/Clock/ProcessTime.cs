@@ -1,3 +1,4 @@
+using Loom.Jobs;
 using Loom.Store.Locks;
 
 namespace Loom.Testing.Clock;
@@ -5,7 +6,7 @@ namespace Loom.Testing.Clock;
 /// <summary>
 /// The test's clock as one process sees it. All processes read the same time, and each one has its own timers.
 /// </summary>
-internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock
+internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock, IWorkerFaults
 {
     /// <summary>Its timers do not fire, and the clock does not wait for its holders. Read under the clock's lock.</summary>
     public bool IsPaused { get; private set; }

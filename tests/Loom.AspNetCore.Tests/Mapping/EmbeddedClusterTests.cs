@@ -1,6 +1,7 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Loom.Jobs;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
@@ -73,7 +74,7 @@ internal sealed class EmbeddedClusterTests
         Assert.That(seen?.Value.ToArray(), Is.EqualTo("red"u8.ToArray()));
 
         string job = (
-            await new LoomJobs(members[2].Store, "mail").EnqueueAsync("hello"u8.ToArray(), new() { Kind = "Send" })
+            await new JobQueue(members[2].Store, "mail").EnqueueAsync("hello"u8.ToArray(), new() { Kind = "Send" })
         ).Id;
         Assert.That(await members[0].LoomAsync("jobs", "list"), Does.Contain(job));
 

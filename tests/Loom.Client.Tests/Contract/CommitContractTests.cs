@@ -1,3 +1,4 @@
+using Loom.Jobs;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests.Contract;
@@ -125,7 +126,7 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
     {
         await using LockHandle hold = await Store.LockAsync(Prefix + "lock");
         Revision written = await hold.Fenced.PutAsync(Prefix + "k", 1);
-        LoomJobs jobs = Store.Jobs(Prefix.TrimEnd('/'));
+        JobQueue jobs = Store.Jobs(Prefix.TrimEnd('/'));
         EnqueueResult job = await jobs.EnqueueAsync("hello", new() { Kind = "greeting" });
         StoreInfo info = await Store.GetInfoAsync();
 

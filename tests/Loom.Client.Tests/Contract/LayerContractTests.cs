@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Loom.Jobs;
 using Loom.TestSupport;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
@@ -144,12 +145,12 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
     [Test]
     public async Task Jobs_are_enqueued_with_a_write_and_each_is_completed_once()
     {
-        LoomJobs queue = new(Store, Prefix.TrimEnd('/'));
+        JobQueue queue = new(Store, Prefix.TrimEnd('/'));
         await Store.CommitAsync(t =>
-            queue.Enqueue(t.Put(Prefix + "sum", 0), new Order("ann", 1), new JobOptions { Key = "1" })
+            queue.Enqueue(t.Put(Prefix + "sum", 0), new Order("ann", 1), new JobOptions { Id = "1" })
         );
-        Assert.That((await queue.EnqueueAsync(new Order("bob", 2), new JobOptions { Key = "2" })).WasAdded, Is.True);
-        Assert.That((await queue.EnqueueAsync(new Order("bob", 4), new JobOptions { Key = "2" })).WasAdded, Is.False);
+        Assert.That((await queue.EnqueueAsync(new Order("bob", 2), new JobOptions { Id = "2" })).WasAdded, Is.True);
+        Assert.That((await queue.EnqueueAsync(new Order("bob", 4), new JobOptions { Id = "2" })).WasAdded, Is.False);
 
         using IHost host = await StartHostAsync(
             (loom, builder) =>
@@ -158,7 +159,7 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
                 loom.AddJobHandler<Adder>(queue.Name);
             }
         );
-        JobDetails?[] ended = await Task.WhenAll(queue.WaitAsync("1").AsTask(), queue.WaitAsync("2").AsTask())
+        JobDetails?[] ended = await Task.WhenAll(queue.WaitForCompletionAsync("1"), queue.WaitForCompletionAsync("2"))
             .WaitAsync(Wait.Timeout);
         await host.StopAsync();
 
@@ -205,7 +206,7 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
 
     internal sealed class Adder(string prefix) : IJobHandler<Order>
     {
-        public async Task RunAsync(Order payload, JobClaim job, CancellationToken cancellationToken) =>
+        public async Task RunAsync(Order payload, JobContext job, CancellationToken cancellationToken) =>
             await job.CompleteAsync(
                 async t => await t.UpdateAsync<int>(prefix + "sum", sum => sum + payload.Total),
                 cancellationToken

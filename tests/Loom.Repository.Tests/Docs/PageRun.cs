@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using Loom.Jobs;
 using Loom.TestSupport;
 
 namespace Loom.Repository.Tests.Docs;
@@ -68,18 +69,18 @@ internal sealed class PageRun : IDisposable
         await using LoomStore store = await LoomStore.OpenAsync(
             new LoomOptions { Name = "default", DataDirectory = Path.Combine(root, "work", "loom-data") }
         );
-        LoomJobs jobs = new(store, "exports");
+        JobQueue jobs = new(store, "exports");
         await jobs.EnqueueAsync(
             "orders",
             new()
             {
-                Key = "undo-9",
+                Id = "undo-9",
                 Kind = "Export",
                 MaxAttempts = 1,
             }
         );
         using CancellationTokenSource stop = new();
-        Task working = jobs.RunAsync(
+        Task working = jobs.RunWorkerAsync(
             async (job, ct) =>
             {
                 await job.StepAsync("upload", _ => Task.CompletedTask, undo: _ => throw new IOException("locked"));
@@ -87,10 +88,10 @@ internal sealed class PageRun : IDisposable
             },
             stop.Token
         );
-        await jobs.WaitAsync("undo-9");
+        await jobs.WaitForCompletionAsync("undo-9");
         await stop.CancelAsync();
         await working;
-        await jobs.EnqueueAsync("orders"u8.ToArray(), new() { Key = "request-7", Kind = "Export" });
+        await jobs.EnqueueAsync("orders"u8.ToArray(), new() { Id = "request-7", Kind = "Export" });
     }
 
     private async Task<string?> RunAsync()

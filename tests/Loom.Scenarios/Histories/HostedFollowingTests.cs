@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Grpc.Net.Client;
+using Loom.Jobs;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
@@ -32,10 +33,10 @@ public sealed class HostedFollowingTests
         (isObserver ? builder.Services.AddLoom(site.Configure) : builder.Services.AddLoomClient(site.Configure))
             .AddConfiguration(builder.Configuration, "config/")
             .AddLeaderService<Leading>("boss", options => options.TimeToLive = TimeSpan.FromHours(1))
-            .AddJobHandler<Working>("work", options => options.TimeToLive = TimeSpan.FromHours(1));
+            .AddJobHandler<Working>("work", options => options.LeaseTimeToLive = TimeSpan.FromHours(1));
         using IHost host = builder.Build();
         await host.StartAsync();
-        await new LoomJobs(other, "work").EnqueueAsync(new Work("long"));
+        await new JobQueue(other, "work").EnqueueAsync(new Work("long"));
         await Wait.UntilAsync(() => runs.Contains("leads in 0") && runs.Contains("long in 0"));
         string backup = site.Save();
         await PutAsync(other, "config/level", "lost");
@@ -48,7 +49,7 @@ public sealed class HostedFollowingTests
 
         // The backup has the job as running, and no handler holds it. So its worker gives it back.
         await KeysAsync(other, "config/");
-        await new LoomJobs(other, "work").EnqueueAsync(new Work("next"));
+        await new JobQueue(other, "work").EnqueueAsync(new Work("next"));
         await Wait.UntilAsync(
             () => runs.Contains("leads in 1") && runs.Contains("long in 1"),
             () => string.Join(", ", runs)
@@ -82,7 +83,7 @@ public sealed class HostedFollowingTests
 
         async Task UntilStoredAsync() =>
             _ = await Wait.UntilAsync(
-                () => UntilServedAsync(() => new LoomJobs(other, "work").ListSchedulesAsync()),
+                () => UntilServedAsync(async () => await new JobQueue(other, "work").ListSchedulesAsync()),
                 schedules => schedules.Count == 1
             );
     }
@@ -170,12 +171,12 @@ public sealed class HostedFollowingTests
 
     private sealed class Working(Runs runs) : IJobHandler<Work>
     {
-        public async Task RunAsync(Work payload, JobClaim job, CancellationToken cancellationToken)
+        public async Task RunAsync(Work payload, JobContext job, CancellationToken cancellationToken)
         {
-            runs.Enqueue($"{payload.Name} in {job.Token.Epoch}");
+            runs.Enqueue($"{payload.Name} in {job.FencingToken.Epoch}");
             await Task.Delay(Timeout.Infinite, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            runs.Enqueue($"job of {job.Token.Epoch} ended");
+            runs.Enqueue($"job of {job.FencingToken.Epoch} ended");
             cancellationToken.ThrowIfCancellationRequested();
         }
     }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Loom.Jobs;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -18,8 +19,8 @@ public sealed class LostValueTests
         await using Site site = await OneAsync();
         LoomClient client = await site.ConnectAsync();
         JobOptions bytes = new() { Kind = "bytes" };
-        string lost = (await new LoomJobs(client, "work").EnqueueAsync(Encoding.ASCII.GetBytes(Marker), bytes)).Id;
-        _ = await new LoomJobs(client, "work").EnqueueAsync("healthy"u8.ToArray(), bytes);
+        string lost = (await new JobQueue(client, "work").EnqueueAsync(Encoding.ASCII.GetBytes(Marker), bytes)).Id;
+        _ = await new JobQueue(client, "work").EnqueueAsync("healthy"u8.ToArray(), bytes);
         _ = await People(client).PutAsync(1, new Person(Marker));
         await DamageAsync(site, client);
         ILoomStore store = isObserver ? await site.ObserveAsync() : client;
@@ -43,8 +44,8 @@ public sealed class LostValueTests
 
         ConcurrentQueue<string> run = [];
         using CancellationTokenSource stop = new();
-        LoomJobs jobs = new(store, "work");
-        Task worker = jobs.RunAsync(
+        JobQueue jobs = new(store, "work");
+        Task worker = jobs.RunWorkerAsync(
             (job, _) => Task.Run(() => run.Enqueue(Encoding.ASCII.GetString(job.Payload.Span)), CancellationToken.None),
             stop.Token
         );

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Loom.Jobs;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -20,21 +21,21 @@ internal sealed class JobCommandTests
     [Category(Tier.Slow)]
     public async Task An_operator_finds_a_dead_job_reads_its_error_and_retries_it()
     {
-        LoomJobs mail = new(node.Store, "mail");
+        JobQueue mail = new(node.Store, "mail");
         await mail.EnqueueAsync(
             "to ann"u8.ToArray(),
             new()
             {
-                Key = "7",
+                Id = "7",
                 Kind = "Send",
                 MaxAttempts = 1,
             }
         );
-        await new LoomJobs(node.Store, "reports").EnqueueAsync(
+        await new JobQueue(node.Store, "reports").EnqueueAsync(
             "",
             new()
             {
-                Key = "daily",
+                Id = "daily",
                 Kind = "Sum",
                 Priority = 2,
             }
@@ -52,7 +53,7 @@ internal sealed class JobCommandTests
 
             second.SetResult();
             await Task.Delay(Timeout.Infinite, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            Task complete = job.CompleteAsync(CancellationToken.None).AsTask();
+            Task complete = job.CompleteAsync(CancellationToken.None);
             await complete.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             completion.SetResult(complete.Exception?.InnerException);
         });
@@ -99,11 +100,11 @@ internal sealed class JobCommandTests
     public async Task A_queue_is_counted_paused_limited_and_purged()
     {
         // More than one entry of a purge holds, and parked ones among them.
-        LoomJobs mail = new(node.Store, "mail");
+        JobQueue mail = new(node.Store, "mail");
         await mail.EnqueueManyAsync(Enumerable.Range(0, 150), i =>
             new() { Kind = "Send", Delay = TimeSpan.FromDays(i % 2) }
         );
-        await mail.EnqueueAsync("", new() { Key = "one", Kind = "Send" });
+        await mail.EnqueueAsync("", new() { Id = "one", Kind = "Send" });
         Assert.That(await RunAsync("pause", "mail"), Is.EqualTo(new CommandRun(0, "OK\n", "")));
         await RunAsync("limit", "mail", "4");
         await RunAsync("limit", "mail", "--rate", "100/1m");
@@ -131,14 +132,14 @@ internal sealed class JobCommandTests
     [Category(Tier.Slow)]
     public async Task A_filter_chooses_the_same_jobs_for_a_list_a_cancel_and_a_retry()
     {
-        LoomJobs mail = new(node.Store, "mail");
+        JobQueue mail = new(node.Store, "mail");
         foreach (string id in (string[])["a1", "a3", "b1", "a2"])
         {
             await mail.EnqueueAsync(
                 "",
                 new()
                 {
-                    Key = id,
+                    Id = id,
                     Kind = "Send",
                     OrderKey = id == "a3" ? "bob" : "ann",
                 }
@@ -164,12 +165,12 @@ internal sealed class JobCommandTests
     [Category(Tier.Slow)]
     public async Task A_timeline_shows_steps_a_child_a_signal_and_an_undo_that_has_failed()
     {
-        LoomJobs shop = new(node.Store, "shop");
+        JobQueue shop = new(node.Store, "shop");
         await shop.EnqueueAsync(
             "",
             new()
             {
-                Key = "o",
+                Id = "o",
                 Kind = "Order",
                 MaxAttempts = 1,
             }
@@ -188,7 +189,7 @@ internal sealed class JobCommandTests
                 _ => Task.CompletedTask,
                 undo: _ => Volatile.Read(ref refunds) ? Task.CompletedTask : throw new IOException("no bank")
             );
-            await job.CallAsync("pack", "", new() { Kind = "Pack" });
+            await job.CallChildAsync("pack", "", new() { Kind = "Pack" });
             await job.FailAsync(await job.WaitForSignalAsync<string>("approve", TimeSpan.FromDays(3)), false, token);
         });
         await RunningWorker.UntilAsync(shop, "o", job => job.WaitsFor == "signal 'approve'");
@@ -229,7 +230,7 @@ internal sealed class JobCommandTests
     [Test]
     public async Task Schedules_are_listed_with_their_next_time_and_paused_one_by_one()
     {
-        LoomJobs reports = new(node.Store, "reports");
+        JobQueue reports = new(node.Store, "reports");
         JobSchedule yearly = await reports.ScheduleAsync("year", "@yearly", "", new() { Kind = "Sum" });
         Assert.That(
             await RunAsync("pause", "reports", "--schedule", "year"),
@@ -241,7 +242,7 @@ internal sealed class JobCommandTests
         await RunAsync("resume", "reports", "--schedule", "year");
         Assert.That(
             (await RunAsync("schedules")).Output,
-            Is.EqualTo($"reports\tyear\t@yearly\tUTC\t{yearly.Next.Year}-01-01T00:00:00Z\n")
+            Is.EqualTo($"reports\tyear\t@yearly\tUTC\t{yearly.NextRunAt.Year}-01-01T00:00:00Z\n")
         );
     }
 
@@ -268,8 +269,8 @@ internal sealed class JobCommandTests
     [TestCase("list --state sleeping", 2, "sleeping")]
     public async Task What_cannot_be_done_is_said_with_its_exit_code(string arguments, int code, string text)
     {
-        LoomJobs queue = new(node.Store, "q");
-        await queue.EnqueueAsync("", new() { Key = "open", Kind = "Send" });
+        JobQueue queue = new(node.Store, "q");
+        await queue.EnqueueAsync("", new() { Id = "open", Kind = "Send" });
         CommandRun run = await RunAsync(arguments.Split(' '));
         Assert.That((run.Code, run.Output), Is.EqualTo((code, "")));
         Assert.That(run.Error, Does.Contain(text));

@@ -1,6 +1,6 @@
 using System.Text;
+using Loom.Jobs;
 using Loom.Server.Demo;
-using Loom.Store.Jobs;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -21,7 +21,7 @@ internal sealed class DemoJobAuditTests
     )
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        LoomJobs jobs = new(store, DemoWorker.Queue);
+        JobQueue jobs = new(store, DemoWorker.Queue);
         string id = (await jobs.EnqueueAsync("t", new() { Kind = DemoWorker.Kind })).Id;
         await using (new RunningWorker(jobs, (_, _) => Task.CompletedTask))
         {
@@ -46,7 +46,7 @@ internal sealed class DemoJobAuditTests
         Task workers;
         await using (LoomStore store = ImmediateNode.OpenStore())
         {
-            LoomJobs jobs = new(store, DemoWorker.Queue);
+            JobQueue jobs = new(store, DemoWorker.Queue);
             workers = Task.WhenAll(
                 DemoWorker.RunAsync(store, NullLoggerFactory.Instance),
                 DemoWorker.RunAsync(store, NullLoggerFactory.Instance)
@@ -58,7 +58,7 @@ internal sealed class DemoJobAuditTests
             async Task<JobAuditResult> LoseLeaseAsync()
             {
                 string id = (await jobs.EnqueueAsync("c"u8.ToArray(), new() { Kind = DemoWorker.Kind })).Id;
-                await Wait.UntilAsync(() => jobs.ListStepsAsync(id).AsTask(), steps => steps.Count > 0);
+                await Wait.UntilAsync(() => jobs.ListStepsAsync(id), steps => steps.Count > 0);
                 StoredJob job = (await jobs.Reads.JobAsync(id, [], default)).Job!;
                 await store.Leases.RevokeAsync(store.Get(jobs.Keys.WorkerKey(job.Record.WorkerId))!.Lease);
                 return await new DemoJobAudit(store).RunAsync(default);

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Loom.Store.Inspection;
+using Loom.AspNetCore.Admin;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -36,7 +36,7 @@ internal sealed record DoctorRun(CommandRun Run, string[] Findings, ClusterRepor
         return new DoctorRun(
             run,
             [.. json.GetProperty("findings").EnumerateArray().Select(Line)],
-            json.GetProperty("facts").Deserialize(ReportJson.Default.ClusterReport)
+            json.GetProperty("facts").Deserialize(ClusterReportJson.Default.ClusterReport)
         );
     }
 

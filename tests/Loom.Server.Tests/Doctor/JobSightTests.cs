@@ -1,3 +1,4 @@
+using Loom.Jobs;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.TestSupport;
@@ -39,7 +40,7 @@ internal sealed class JobSightTests
     [Test]
     public async Task Attempts_are_counted_by_kind_and_outcome_also_when_the_handler_ends_them()
     {
-        LoomJobs mail = new(store, "mail");
+        JobQueue mail = new(store, "mail");
         string[] outcomes = ["done", "done", "failed", "dead", "dead", "postponed", "lost", "waiting"];
         string[] kinds =
         [
@@ -57,7 +58,7 @@ internal sealed class JobSightTests
             await mail.EnqueueAsync("", new() { Kind = kind, MaxAttempts = kind == "ThrowsLast" ? 1 : 5 });
         }
 
-        async Task HandleAsync(JobClaim job, CancellationToken token)
+        async Task HandleAsync(JobContext job, CancellationToken token)
         {
             switch (job.Info.Kind)
             {
@@ -106,12 +107,12 @@ internal sealed class JobSightTests
     public async Task The_wait_counts_from_the_due_time_and_a_queue_without_a_worker_is_found()
     {
         // Enqueued ten hours ago, and due since two hours. It is still parked, because no worker has fired its timer.
-        LoomJobs earlier = new((write, token) => store.TransactAsync(write, null, token), "mail", new TenHoursAgo());
+        JobQueue earlier = new((write, token) => store.TransactAsync(write, null, token), "mail", new TenHoursAgo());
         await earlier.EnqueueAsync("", new() { Kind = "Send", Delay = TimeSpan.FromHours(8) });
         await DoctorRun.UntilAsync(run => run.Names("jobs-not-taken"), "--endpoints", url);
 
         await RunUntilAsync(
-            new LoomJobs(store, "mail"),
+            new JobQueue(store, "mail"),
             (_, _) => Task.CompletedTask,
             [
                 """loom_job_wait_seconds_bucket{queue="mail",kind="Send",le="3600"} 0""",
@@ -124,9 +125,9 @@ internal sealed class JobSightTests
     [Test]
     public async Task The_series_are_bounded_however_many_queues_and_kinds_there_are()
     {
-        LoomJobs many = new(store, "a");
+        JobQueue many = new(store, "a");
         await many.EnqueueManyAsync(Enumerable.Range(0, 130), i => new() { Kind = $"K{i}" });
-        await Task.WhenAll(Enumerable.Range(0, 60).Select(i => new LoomJobs(store, $"q{i}").PauseAsync().AsTask()));
+        await Task.WhenAll(Enumerable.Range(0, 60).Select(i => new JobQueue(store, $"q{i}").PauseAsync()));
         string[] lines = await RunUntilAsync(
             many,
             (_, _) => Task.CompletedTask,
@@ -140,8 +141,8 @@ internal sealed class JobSightTests
 
     /// <summary>Runs a worker until /metrics has these lines, and returns all its lines.</summary>
     private async Task<string[]> RunUntilAsync(
-        LoomJobs queue,
-        Func<JobClaim, CancellationToken, Task> handler,
+        JobQueue queue,
+        Func<JobContext, CancellationToken, Task> handler,
         string[] wanted
     )
     {
@@ -149,10 +150,10 @@ internal sealed class JobSightTests
         using CancellationTokenSource stop = new();
         JobWorkerOptions options = new()
         {
-            TimeToLive = TimeSpan.FromHours(1),
+            LeaseTimeToLive = TimeSpan.FromHours(1),
             RetryPolicy = (_, _) => TimeSpan.FromDays(1),
         };
-        Task worker = queue.RunAsync(handler, options, stop.Token);
+        Task worker = queue.RunWorkerAsync(handler, options, stop.Token);
         try
         {
             return await Wait.UntilAsync(

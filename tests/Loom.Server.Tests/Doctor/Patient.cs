@@ -1,3 +1,4 @@
+using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Doctor;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;

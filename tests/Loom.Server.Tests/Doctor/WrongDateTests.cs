@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Loom.Client.Calls;
 using Loom.Client.Options;
+using Loom.Jobs;
 using Loom.Platform;
 using Loom.TestSupport;
 
@@ -35,29 +36,29 @@ internal sealed class WrongDateTests
             commits = ClientOf(cluster["south"], -days),
             schedules = ClientOf(cluster["south"], days),
             works = ClientOf(cluster["south"], days);
-        await new LoomJobs(enqueues, "q").EnqueueAsync("a", later with { Key = "enqueued" });
-        await commits.CommitAsync(t => new LoomJobs(commits, "q").Enqueue(t, "b", later with { Key = "committed" }));
-        JobSchedule schedule = await new LoomJobs(schedules, "q").ScheduleAsync(
+        await new JobQueue(enqueues, "q").EnqueueAsync("a", later with { Id = "enqueued" });
+        await commits.CommitAsync(t => new JobQueue(commits, "q").Enqueue(t, "b", later with { Id = "committed" }));
+        JobSchedule schedule = await new JobQueue(schedules, "q").ScheduleAsync(
             "s",
             "* * * * * *",
             "",
             new() { Kind = "K" }
         );
-        Assert.That(schedule.Next, Is.EqualTo(DateTimeOffset.UtcNow).Within(Near));
+        Assert.That(schedule.NextRunAt, Is.EqualTo(DateTimeOffset.UtcNow).Within(Near));
 
-        LoomJobs jobs = new(works, "q");
+        JobQueue jobs = new(works, "q");
         await jobs.EnqueueAsync(
             "c",
             new()
             {
-                Key = "dead",
+                Id = "dead",
                 Kind = "K",
                 MaxAttempts = 1,
             }
         );
         ConcurrentQueue<string> begun = [];
         using CancellationTokenSource stop = new();
-        Task worker = jobs.RunAsync(
+        Task worker = jobs.RunWorkerAsync(
             (job, _) =>
             {
                 begun.Enqueue(job.Id);
@@ -79,7 +80,7 @@ internal sealed class WrongDateTests
             (await jobs.GetAsync("committed"))?.Info.DueAt,
             Is.EqualTo(DateTimeOffset.UtcNow + Month).Within(Near)
         );
-        Assert.That((await jobs.ListSchedulesAsync())[0].Next, Is.EqualTo(DateTimeOffset.UtcNow).Within(Near));
+        Assert.That((await jobs.ListSchedulesAsync())[0].NextRunAt, Is.EqualTo(DateTimeOffset.UtcNow).Within(Near));
 
         DateTimeOffset? LastBackup(DoctorRun run) =>
             run.Facts?.Members.Single(one => one.Name == "south").Facts?.Root?.LastBackup;
@@ -96,7 +97,7 @@ internal sealed class WrongDateTests
         cluster["west"].Environment = WrongDate.By("+365d");
         await cluster.StartAsync();
         await using LoomClient client = ClientOf(cluster["west"], 0);
-        LoomJobs jobs = new(client, "q");
+        JobQueue jobs = new(client, "q");
         await jobs.EnqueueAsync("a", new() { Kind = "K" });
         TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using RunningWorker worker = new(jobs, (_, _) => Task.FromResult(begun.TrySetResult()), new());

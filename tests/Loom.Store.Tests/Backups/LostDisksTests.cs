@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
+using Loom.Jobs;
 using Loom.Raft;
 using Loom.Store.Backups;
 using Loom.Store.Tests.Events;
-using Loom.Store.Tests.Jobs;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
@@ -46,7 +46,7 @@ internal sealed class LostDisksTests : BackupFolderTest
         await RestartAsync(cluster);
         await ServingAsync(cluster[2]);
         Assert.That(cluster[2].Get("held"u8.ToArray())!.Lease, Is.EqualTo(lease));
-        Assert.That((await new LoomJobs(cluster[2], "mail").GetStatusAsync()).Waiting, Is.EqualTo(1));
+        Assert.That((await new JobQueue(cluster[2], "mail").GetStatusAsync()).Waiting, Is.EqualTo(1));
         Assert.That((await cluster[2].Auth.AuthenticateAsync("root", "secret")).Text, Is.Not.Empty);
         Assert.That(
             cluster[2].Cluster.Settings.Select(one => one.Value),
@@ -161,7 +161,7 @@ internal sealed class LostDisksTests : BackupFolderTest
         await store.Auth.EnableAsync();
         await store.Leases.GrantAsync(TimeSpan.FromHours(1), id: 7);
         await store.PutAsync("held"u8.ToArray(), Secret, lease: 7);
-        await new LoomJobs(store, "mail").EnqueuePlainAsync(Secret);
+        await new JobQueue(store, "mail").EnqueuePlainAsync(Secret);
         return 7;
     }
 

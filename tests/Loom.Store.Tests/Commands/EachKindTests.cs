@@ -90,7 +90,7 @@ internal sealed partial class EachKindTests
     {
         (string File, string Body)[] switches =
         [
-            .. from project in (string[])["Loom.Core", "Loom.Store"]
+            .. from project in (string[])["Loom.Core", "Loom.Jobs", "Loom.Store"]
             from file in Directory.EnumerateFiles(
                 Path.Combine(TestRun.Repository, "src", project),
                 "*.cs",

@@ -31,7 +31,10 @@ internal sealed class HostStartTests
     {
         await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
         await old.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
-        using IHost host = Build(_ => { }, loom => loom.AddJobSchedule("queue", "daily", "0 0 * * *", new Jobs.Tick()));
+        using IHost host = Build(
+            _ => { },
+            loom => loom.AddJobSchedule("queue", "daily", "0 0 * * *", 1, new() { Kind = "tick" })
+        );
         await host.StartAsync();
         HealthReport health = await CheckAsync(host);
         Assert.That(health.Entries["loom-live"].Status, Is.EqualTo(HealthStatus.Healthy));

@@ -1,4 +1,5 @@
 using Loom;
+using Loom.Jobs;
 
 #pragma warning disable IDE0130 // inside Loom's namespaces, its types would be found without the using
 namespace Newcomer;
@@ -78,10 +79,10 @@ internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
 
     public async Task<string> JobAsync()
     {
-        LoomJobs mail = new(store, "mail");
+        JobQueue mail = new(store, "mail");
         EnqueueResult added = await mail.EnqueueAsync("ann@example.com", new() { Kind = "welcome" }, ct);
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Task worker = mail.RunAsync(
+        Task worker = mail.RunWorkerAsync(
             (job, _) =>
             {
                 job.SetResult(job.GetPayload<string>());
@@ -89,7 +90,7 @@ internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
             },
             stop.Token
         );
-        JobDetails? done = await mail.WaitAsync(added.Id, ct);
+        JobDetails? done = await mail.WaitForCompletionAsync(added.Id, ct);
         await stop.CancelAsync();
         await worker;
         return done!.GetResult<string>()!;

@@ -1,7 +1,8 @@
 using System.Reflection;
 using System.Text;
-using Loom.Store.Tests.Jobs;
+using Loom.Jobs;
 using Loom.Store.Tests.Records;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Reads;
@@ -50,7 +51,7 @@ internal sealed class ReadsByLeaseTests
         ["all jobs"] = async store => await JobsAsync(store, null),
         ["the jobs that wait"] = async store => await JobsAsync(store, JobState.Waiting),
         ["the cancelled jobs"] = async store => await JobsAsync(store, JobState.Cancelled),
-        ["the names of queues"] = async store => await LoomJobs.NamesAsync(store),
+        ["the names of queues"] = async store => await JobQueue.ListNamesAsync(store),
         ["the leases"] = async store => (await store.Leases.ListAsync()).Ids,
     };
 
@@ -64,7 +65,7 @@ internal sealed class ReadsByLeaseTests
         async store => await new People(store).Map.PutAsync(30, new User("u30", 1, new string('y', 700))),
         async store => await new People(store).Map.DeleteAsync(20),
         async store => await new LoomMap<int, int>(store, Tenant.Prefix + "map").PutAsync(1, 1),
-        async store => await Mail(store).EnqueuePlainAsync("text", new JobOptions { Key = "ann" }),
+        async store => await Mail(store).EnqueuePlainAsync("text", new JobOptions { Id = "ann" }),
         async store => await Mail(store).CancelAsync("ann"),
         async store => await Mail(store).RemoveAsync("ann"),
         async store => await store.PutAsync("b", 4, TimeSpan.FromHours(1)),
@@ -88,7 +89,7 @@ internal sealed class ReadsByLeaseTests
         }
     }
 
-    private static LoomJobs Mail(ILoomStore store) => new(store, "mail");
+    private static JobQueue Mail(ILoomStore store) => new(store, "mail");
 
     private static async Task<List<JobState>> JobsAsync(ILoomStore store, JobState? state)
     {

@@ -1,4 +1,4 @@
-using Loom.Store.Tests.Jobs;
+using Loom.Jobs;
 using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -19,7 +19,7 @@ internal sealed class CommitConflictTests
         ["first"] = async p => (await p.Map.All().FirstOrDefaultAsync())!.Key,
         ["last"] = async p => (await p.Map.All().Descending().FirstOrDefaultAsync())!.Key,
         ["index"] = async p => (await p.ByAge.EqualTo(1).KeysAsync()).Sum(),
-        ["jobs"] = async p => (await new LoomJobs(p.Store, "q").IdsAsync()).Length,
+        ["jobs"] = async p => (await new JobQueue(p.Store, "q").IdsAsync()).Length,
     };
 
     private static readonly Dictionary<string, Func<People, Task>> Changes = new()
@@ -33,7 +33,7 @@ internal sealed class CommitConflictTests
         ["change 20"] = async p => await p.Map.PutAsync(20, new User(null, 2)),
         ["delete 10"] = async p => await p.Map.DeleteAsync(10),
         ["delete 20"] = async p => await p.Map.DeleteAsync(20),
-        ["enqueue"] = async p => await new LoomJobs(p.Store, "q").EnqueuePlainAsync("job"),
+        ["enqueue"] = async p => await new JobQueue(p.Store, "q").EnqueuePlainAsync("job"),
     };
 
     [TestCase("key", "put n", 2)]
@@ -57,7 +57,7 @@ internal sealed class CommitConflictTests
     [TestCase("jobs", "enqueue", 2)]
     public async Task The_function_runs_again_exactly_if_what_it_read_has_changed(string read, string change, int runs)
     {
-        foreach (string way in (string[])["store", "condition", "otherwise", "fence", "complete", "heartbeat"])
+        foreach (string way in (string[])["store", "fence", "complete", "heartbeat"])
         {
             await using LoomTestStore test = new();
             People own = await People.FillAsync(test.Store);
@@ -108,13 +108,13 @@ internal sealed class CommitConflictTests
     public async Task The_last_of_the_steps_that_read_their_siblings_ends_its_flow()
     {
         await using LoomTestStore test = new();
-        LoomJobs jobs = new(test.Store, "steps");
+        JobQueue jobs = new(test.Store, "steps");
         LoomMap<int, bool> done = new(test.Store, "done");
         await using ManualWorker worker = jobs.OpenManualWorker();
         await jobs.EnqueuePlainAsync(0);
         await jobs.EnqueuePlainAsync(1);
-        JobClaim first = await worker.NextAsync();
-        JobClaim second = await worker.NextAsync();
+        JobContext first = await worker.NextAsync();
+        JobContext second = await worker.NextAsync();
         void Step(LoomTransaction t, int step) => t.Put(done, step, true).Put($"last/{step}", done.Get(1 - step));
 
         await first.CompleteAsync(t =>
@@ -219,21 +219,18 @@ internal sealed class CommitConflictTests
 
     private static async Task CommitAsync(string way, LoomStore store, Action<LoomTransaction> function)
     {
-        LoomJobs jobs = new(store, "own");
+        JobQueue jobs = new(store, "own");
         await jobs.EnqueuePlainAsync("job");
         await using ManualWorker worker = jobs.OpenManualWorker();
-        JobClaim job = await worker.NextAsync();
-        TransactionResult result = await (
-            way switch
-            {
-                "store" => store.CommitAsync(function),
-                "condition" => store.CommitAsync(t => function(t.When(Conditions.Missing("x")))),
-                "otherwise" => job.CompleteAsync(t => function(t.When(Conditions.Exists("x")).Otherwise())),
-                "fence" => job.Fenced.CommitAsync(function),
-                "complete" => job.CompleteAsync(function),
-                _ => job.HeartbeatAsync(1, function),
-            }
-        );
-        Assert.That((result.Succeeded, result.Results.Count), Is.EqualTo((way != "otherwise", 1)), way);
+        JobContext job = await worker.NextAsync();
+        Func<Task> commit = way switch
+        {
+            "store" => async () => await store.CommitAsync(function),
+            "fence" => async () => await job.Fenced.CommitAsync(function),
+            "complete" => () => job.CompleteAsync(function),
+            "heartbeat" => () => job.HeartbeatAsync(1, function),
+            _ => throw new ArgumentOutOfRangeException(nameof(way)),
+        };
+        await commit();
     }
 }

@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Text;
-using Loom.Store.Tests.Jobs;
+using Loom.Jobs;
 using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,10 +16,10 @@ internal sealed class CommitFunctionTests
     public async Task An_async_function_is_committed_whole([Range(0, 5)] int way)
     {
         await using LoomTestStore test = new();
-        LoomJobs jobs = new(test.Store, "q");
+        JobQueue jobs = new(test.Store, "q");
         await jobs.EnqueuePlainAsync(1);
         await using ManualWorker worker = jobs.OpenManualWorker();
-        JobClaim job = await worker.NextAsync();
+        JobContext job = await worker.NextAsync();
         static async ValueTask StepAsync(LoomTransaction t)
         {
             t.Put("a", 1);
@@ -30,9 +30,9 @@ internal sealed class CommitFunctionTests
         await (
             way switch
             {
-                0 => test.Store.CommitAsync(async t => await StepAsync(t)),
-                1 => test.Store.CommitAsync(t => StepAsync(t)),
-                2 => job.Fenced.CommitAsync(async t => await StepAsync(t)),
+                0 => test.Store.CommitAsync(async t => await StepAsync(t)).AsTask(),
+                1 => test.Store.CommitAsync(t => StepAsync(t)).AsTask(),
+                2 => job.Fenced.CommitAsync(async t => await StepAsync(t)).AsTask(),
                 3 => job.HeartbeatAsync(7, async t => await StepAsync(t)),
                 4 => job.HeartbeatAsync("7"u8.ToArray(), t => StepAsync(t)),
                 _ => job.CompleteAsync(async t => await StepAsync(t)),
@@ -50,7 +50,13 @@ internal sealed class CommitFunctionTests
     {
         static string Shape(MethodInfo method, Type function) =>
             $"{method.DeclaringType}.{method.Name}/{method.GetParameters().Length}/{Array.FindIndex(method.GetParameters(), p => p.ParameterType == function)}";
-        MethodInfo[] all = [.. typeof(ILoomStore).Assembly.GetExportedTypes().SelectMany(type => type.GetMethods())];
+        MethodInfo[] all =
+        [
+            .. typeof(ILoomStore)
+                .Assembly.GetExportedTypes()
+                .Concat(typeof(JobQueue).Assembly.GetExportedTypes())
+                .SelectMany(type => type.GetMethods()),
+        ];
         IEnumerable<string> Taking(Type function) =>
             all.Where(m => m.GetParameters().Any(p => p.ParameterType == function)).Select(m => Shape(m, function));
 
@@ -66,7 +72,7 @@ internal sealed class CommitFunctionTests
         ServiceCollection services = new();
         Assert.That(() => services.AddLoom(async _ => await Task.Yield()), Throws.ArgumentException);
         Assert.That(
-            () => services.AddLoom().AddJobHandler<JobSurvivalTests.Stubborn>("q", async _ => await Task.Yield()),
+            () => services.AddLoom().AddJobHandler<Item, IJobHandler<Item>>("q", async _ => await Task.Yield()),
             Throws.ArgumentException.With.Message.Contains("async")
         );
     }
@@ -170,7 +176,7 @@ internal sealed class CommitFunctionTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await using LoomStore other = ImmediateNode.OpenStore();
-        LoomJobs jobs = new(store, "q");
+        JobQueue jobs = new(store, "q");
         Func<LoomTransaction, Task>[] ways =
         [
             async _ => await store.PutAsync("b", 1),
@@ -182,7 +188,7 @@ internal sealed class CommitFunctionTests
             async _ => await store.CommitAsync(t => t.When(Conditions.Exists("a"))),
             async _ => await store.WatchAsync(KeyRange.All).GetAsyncEnumerator().DisposeAsync(),
             async t => await t.RangeAsync(new(KeyRange.All) { SortTarget = SortTarget.Mod }),
-            async t => await jobs.GetAsync(jobs.Enqueue(t, 1, JobTesting.Plain with { Key = "k", SkipIfTaken = true })),
+            async t => await jobs.GetAsync(jobs.Enqueue(t, 1, JobTesting.Plain with { Id = "k", SkipIfExists = true })),
         ];
 
         Assert.That(

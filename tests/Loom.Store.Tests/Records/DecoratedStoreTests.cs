@@ -1,5 +1,5 @@
 using System.Reflection;
-using Loom.Store.Tests.Jobs;
+using Loom.Jobs;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -17,7 +17,7 @@ internal sealed class DecoratedStoreTests
         ILoomStore store = Decorator.Of(bare, hidesCluster: hidesCluster);
         Func<Task>[] writes =
         [
-            async () => await new LoomJobs(store, "mail").EnqueuePlainAsync("ann"),
+            async () => await new JobQueue(store, "mail").EnqueuePlainAsync("ann"),
             async () => await store.PutAsync("k", 1),
             async () => await store.DeleteAsync(KeyRange.All),
             async () => await bare.PutAsync("k", 1),
@@ -81,7 +81,7 @@ internal sealed class DecoratedStoreTests
     {
         await using LoomStore bare = ImmediateNode.OpenStore();
         ILoomReplica store = OtherProcess.Of(bare);
-        LoomJobs jobs = new(store, "mail");
+        JobQueue jobs = new(store, "mail");
         string id = (await jobs.EnqueuePlainAsync("ann")).Id;
         List<(JobState, int)> seen = [];
 

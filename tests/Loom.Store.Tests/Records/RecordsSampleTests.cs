@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Loom.Jobs;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -35,7 +36,7 @@ internal sealed partial class RecordsSampleTests
         // end
 
         // sample: commit
-        LoomJobs shipping = new(store, "shipping");
+        JobQueue shipping = new(store, "shipping");
         long next = await store.NextIdAsync("ids/order", ct);
         await store.CommitAsync(
             async t =>
@@ -49,7 +50,7 @@ internal sealed partial class RecordsSampleTests
 
                 t.Put("stock/apple", stock with { Count = stock.Count - 2 });
                 t.Put(orders, next, new Order("ann", 3m));
-                shipping.Enqueue(t, "2 apples", new JobOptions { Kind = "ship", Key = $"order-{next}" });
+                shipping.Enqueue(t, "2 apples", new JobOptions { Kind = "ship", Id = $"order-{next}" });
             },
             ct
         );

@@ -1,6 +1,6 @@
 using System.Text;
+using Loom.Jobs;
 using Loom.Raft;
-using Loom.Store.Tests.Jobs;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using NUnit.Framework;
@@ -34,11 +34,11 @@ internal sealed class TextAndBytesTests
     public async Task The_bytes_of_a_job_are_read_as_every_type_of_bytes(string stored)
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        LoomJobs jobs = new(store, "q");
+        JobQueue jobs = new(store, "q");
         byte[] payload = Encoding.UTF8.GetBytes(stored);
         await jobs.EnqueuePlainAsync(payload.AsMemory());
         await using ManualWorker worker = jobs.OpenManualWorker();
-        JobClaim job = await worker.NextAsync();
+        JobContext job = await worker.NextAsync();
         await job.HeartbeatAsync(Abc);
 
         Assert.That(job.GetPayload<byte[]>(), Is.EqualTo(payload));
@@ -94,8 +94,8 @@ internal sealed class TextAndBytesTests
         Func<Task>[] calls =
         [
             async () => await store.PutAsync("k", CancellationToken.None),
-            async () => await new LoomJobs(store, "q").EnqueueAsync(CancellationToken.None),
-            async () => await new LoomJobs(store, "q").ScheduleAsync("s", "* * * * *", CancellationToken.None),
+            async () => await new JobQueue(store, "q").EnqueueAsync(CancellationToken.None),
+            async () => await new JobQueue(store, "q").ScheduleAsync("s", "* * * * *", CancellationToken.None),
         ];
 
         foreach (Func<Task> call in calls)

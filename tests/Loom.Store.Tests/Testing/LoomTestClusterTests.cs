@@ -1,6 +1,7 @@
+using Loom.Jobs;
 using Loom.Raft;
-using Loom.Store.Tests.Jobs;
 using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Testing;
@@ -76,19 +77,19 @@ internal sealed class LoomTestClusterTests
     public async Task A_job_stays_with_its_live_worker_and_is_taken_over_after_its_datacenter_is_killed()
     {
         await using LoomTestCluster cluster = new();
-        LoomJobs jobs = new(cluster["west"], "mail");
+        JobQueue jobs = new(cluster["west"], "mail");
         string id = (await jobs.EnqueuePlainAsync("letter"u8.ToArray())).Id;
-        await using ManualWorker east = new LoomJobs(cluster["east"], "mail").OpenManualWorker();
-        JobClaim first = await east.NextAsync();
+        await using ManualWorker east = new JobQueue(cluster["east"], "mail").OpenManualWorker();
+        JobContext first = await east.NextAsync();
         await using ManualWorker west = jobs.OpenManualWorker();
 
         await cluster.AdvanceAsync(TimeSpan.FromMinutes(11));
         await first.HeartbeatAsync("half"u8.ToArray());
         await cluster.KillAsync("east");
         Assert.That((await jobs.GetAsync(id))?.Info.State, Is.EqualTo(JobState.Running));
-        await cluster.AdvanceAsync(new JobWorkerOptions().TimeToLive);
+        await cluster.AdvanceAsync(new JobWorkerOptions().LeaseTimeToLive);
 
-        JobClaim second = await west.NextAsync();
+        JobContext second = await west.NextAsync();
         Assert.That(second.Progress.ToArray(), Is.EqualTo("half"u8.ToArray()));
     }
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Loom.Jobs;
 using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -14,7 +15,12 @@ namespace Loom.Store.Tests.Values;
 internal sealed class PublicValueTests
 {
     private static IEnumerable<Type> Types =>
-        Samples.ValueTypes(typeof(ILoomStore).Assembly, typeof(LoomStore).Assembly, typeof(IRaftNode).Assembly);
+        Samples.ValueTypes(
+            typeof(ILoomStore).Assembly,
+            typeof(JobQueue).Assembly,
+            typeof(LoomStore).Assembly,
+            typeof(IRaftNode).Assembly
+        );
 
     [TestCaseSource(nameof(Types))]
     public void Is_written_as_JSON_and_read_back(Type type)
@@ -50,6 +56,7 @@ internal sealed class PublicValueTests
         Type[] exported =
         [
             .. typeof(ILoomStore).Assembly.GetExportedTypes(),
+            .. typeof(JobQueue).Assembly.GetExportedTypes(),
             .. typeof(LoomStore).Assembly.GetExportedTypes(),
             .. typeof(IRaftNode).Assembly.GetExportedTypes(),
         ];
@@ -96,7 +103,9 @@ internal sealed class PublicValueTests
     public void Has_a_text(Type type) => Assert.That(new Samples().Of(type)!.ToString(), Is.Not.Empty);
 
     private static IEnumerable<Type> Compared =>
-        Samples.ValueTypes(typeof(ILoomStore).Assembly, typeof(LoomStore).Assembly).Where(t => !Samples.HasList(t));
+        Samples
+            .ValueTypes(typeof(ILoomStore).Assembly, typeof(JobQueue).Assembly, typeof(LoomStore).Assembly)
+            .Where(t => !Samples.HasList(t));
 
     [TestCaseSource(nameof(Compared))]
     public void Is_equal_to_another_with_the_same_contents(Type type)

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Loom.Jobs;
 using Loom.Page.Tests.Support;
 using Loom.TestSupport;
 using Microsoft.Playwright;
@@ -19,21 +20,21 @@ internal sealed class JobTests : BrowserTest
     public async Task An_operator_finds_a_dead_job_retries_it_pauses_its_queue_and_cancels_it()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        LoomJobs mail = new(fleet["east1"], "mail");
+        JobQueue mail = new(fleet["east1"], "mail");
         await mail.EnqueueAsync(
             Bytes("<b>ann</b>" + new string('x', 300_000)),
-            new() { Key = "a/b?c#\u202e", Kind = "Send" }
+            new() { Id = "a/b?c#\u202e", Kind = "Send" }
         );
         await mail.EnqueueAsync(
             "",
             new()
             {
-                Key = "parked",
+                Id = "parked",
                 Kind = "Send",
                 Delay = Day,
             }
         );
-        await mail.SetLimitAsync(3);
+        await mail.SetConcurrencyLimitAsync(3);
         await RunUntilAsync(
             mail,
             status => status.Dead == 1,
@@ -43,7 +44,7 @@ internal sealed class JobTests : BrowserTest
                 await job.FailAsync("<i>no route</i>\n   at Send()", retry: false, token);
             }
         );
-        await mail.SetRateAsync(new(100, TimeSpan.FromMinutes(1)));
+        await mail.SetRateLimitAsync(new(100, TimeSpan.FromMinutes(1)));
 
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs");
         await Expect(Rows("Queues")).ToContainTextAsync("mailactive, at most 3 at once, at most 100 in 60 s011 dead00");
@@ -68,12 +69,12 @@ internal sealed class JobTests : BrowserTest
     public async Task An_operator_pages_from_the_newest_job_filters_and_sees_what_each_waits_for()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        LoomJobs mail = new(fleet["east1"], "mail");
+        JobQueue mail = new(fleet["east1"], "mail");
         await mail.EnqueueAsync(
             "",
             new()
             {
-                Key = "failed",
+                Id = "failed",
                 Kind = "Send",
                 OrderKey = "ann",
             }
@@ -87,12 +88,12 @@ internal sealed class JobTests : BrowserTest
             "",
             new()
             {
-                Key = "later",
+                Id = "later",
                 Kind = "Sum",
                 Delay = Day,
             }
         );
-        await mail.EnqueueAsync("", new() { Key = "first", Kind = "Sum" });
+        await mail.EnqueueAsync("", new() { Id = "first", Kind = "Sum" });
         await EnqueueAsync(mail, 100);
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting");
         await Expect(Rows("Jobs", "a worker")).ToHaveCountAsync(100);
@@ -120,13 +121,13 @@ internal sealed class JobTests : BrowserTest
     public async Task An_operator_cancels_chosen_rows_that_have_moved_and_then_all_that_match()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        LoomJobs mail = new(fleet["east1"], "mail");
+        JobQueue mail = new(fleet["east1"], "mail");
         await EnqueueAsync(mail, 12);
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting");
         ILocator Box(string id) => Tab.GetByLabel($"Choose {id}", new() { Exact = true });
         await Box("2").CheckAsync();
         await Box("3").CheckAsync();
-        await mail.EnqueueAsync("", new() { Key = "new", Kind = "Send" });
+        await mail.EnqueueAsync("", new() { Id = "new", Kind = "Send" });
         await Expect(Box("new")).Not.ToBeCheckedAsync();
         await Expect(Rows("Jobs").Filter(new() { Has = Tab.Locator(":checked") }).Locator("a"))
             .ToHaveTextAsync([new Regex("^[23]$"), new("^[23]$")]);
@@ -135,7 +136,7 @@ internal sealed class JobTests : BrowserTest
             string.Join(' ', await mail.ListAsync(JobState.Cancelled).Select(job => job.Id).Order().ToListAsync())
             == ids;
         await ActAsync("Cancel chosen", () => AreCancelledAsync("2 3"), "2 of 2: The job is cancelled");
-        await mail.EnqueueAsync("", new() { Key = "1 of another kind", Kind = "Send" });
+        await mail.EnqueueAsync("", new() { Id = "1 of another kind", Kind = "Send" });
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting&prefix=1&jobKind=Sum");
         await ActAsync("Cancel all that match", () => AreCancelledAsync("1 10 11 2 3"), "(now 3)");
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=cancelled");
@@ -148,13 +149,9 @@ internal sealed class JobTests : BrowserTest
     public async Task An_operator_acts_on_all_dead_jobs(string button, int waiting)
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        LoomJobs mail = new(fleet["east1"], "mail");
+        JobQueue mail = new(fleet["east1"], "mail");
         await EnqueueAsync(mail, 2);
-        await RunUntilAsync(
-            mail,
-            status => status.Dead == 2,
-            (job, token) => job.FailAsync("no", false, token).AsTask()
-        );
+        await RunUntilAsync(mail, status => status.Dead == 2, (job, token) => job.FailAsync("no", false, token));
         await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=dead");
         await Expect(Rows("Jobs")).ToHaveCountAsync(2);
         await ActAsync(button, async () => await mail.GetStatusAsync() == new JobQueueStatus { Waiting = waiting });
@@ -164,7 +161,7 @@ internal sealed class JobTests : BrowserTest
     public async Task Workers_of_one_name_are_listed_each_with_its_kinds_and_jobs()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        LoomJobs mail = new(fleet["east1"], "mail");
+        JobQueue mail = new(fleet["east1"], "mail");
         RunningWorker Start(string kind) =>
             new(
                 mail,
@@ -172,7 +169,7 @@ internal sealed class JobTests : BrowserTest
                 new()
                 {
                     Kinds = [kind],
-                    TimeToLive = Day,
+                    LeaseTimeToLive = Day,
                     DrainTimeout = default,
                 }
             );
@@ -189,7 +186,7 @@ internal sealed class JobTests : BrowserTest
     public async Task An_operator_pauses_a_schedule_and_runs_it_now_unless_it_skips_for_its_last_job()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        LoomJobs mail = new(fleet["east1"], "mail");
+        JobQueue mail = new(fleet["east1"], "mail");
         JobSchedule before = await mail.ScheduleAsync(
             "year",
             "@yearly",
@@ -203,8 +200,8 @@ internal sealed class JobTests : BrowserTest
         await ActAsync("Run now", async () => (await mail.GetStatusAsync()).Waiting == 1);
 
         JobSchedule after = (await mail.ListSchedulesAsync()).Single();
-        Assert.That(after with { LastJob = null }, Is.EqualTo(before));
-        Assert.That((await mail.GetAsync(after.LastJob!))!.Payload.ToArray(), Is.EqualTo(Bytes("all")));
+        Assert.That(after with { LastJobId = null }, Is.EqualTo(before));
+        Assert.That((await mail.GetAsync(after.LastJobId!))!.Payload.ToArray(), Is.EqualTo(Bytes("all")));
         await Button("Run now").ClickAsync();
         await Expect(Tab.Locator("dialog")).ToContainTextAsync("skips while its last job waits or runs");
     }
@@ -247,7 +244,7 @@ internal sealed class JobTests : BrowserTest
     public async Task A_long_timeline_is_cut_and_keeps_the_step_that_has_failed()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        LoomJobs bulk = new(fleet["east1"], "bulk");
+        JobQueue bulk = new(fleet["east1"], "bulk");
         await EnqueueAsync(bulk, 1);
         await RunUntilAsync(
             bulk,
@@ -257,7 +254,7 @@ internal sealed class JobTests : BrowserTest
                 await Task.WhenAll(
                     Enumerable.Range(0, 249).Select(i => job.StepAsync($"{i}", _ => Task.CompletedTask))
                 );
-                await job.StepAsync("last", token => job.FailAsync("no", retry: false, token).AsTask());
+                await job.StepAsync("last", token => job.FailAsync("no", retry: false, token));
             }
         );
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=bulk&id=0");
@@ -270,9 +267,9 @@ internal sealed class JobTests : BrowserTest
     public async Task A_search_stops_among_many_jobs_and_says_so_and_a_state_or_a_prefix_reaches_further()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        LoomJobs mail = new(fleet["east1"], "mail");
-        await mail.EnqueueAsync("", new() { Key = "old", Kind = "Send" });
-        await mail.EnqueueAsync("", new() { Key = "z", Kind = "Send" });
+        JobQueue mail = new(fleet["east1"], "mail");
+        await mail.EnqueueAsync("", new() { Id = "old", Kind = "Send" });
+        await mail.EnqueueAsync("", new() { Id = "z", Kind = "Send" });
         await mail.CancelAsync("z");
         await EnqueueAsync(mail, 20_100);
 
@@ -305,27 +302,27 @@ internal sealed class JobTests : BrowserTest
         using Calls calls = new(fleet.Url("east1"));
         Assert.That(await calls.StatusAsync("steer", body), Is.EqualTo(status));
         Assert.That(
-            await new LoomJobs(fleet["east1"], "mail").GetStatusAsync(),
+            await new JobQueue(fleet["east1"], "mail").GetStatusAsync(),
             Is.EqualTo(new JobQueueStatus { Waiting = 1, Running = 1 })
         );
     }
 
-    private static async Task EnqueueAsync(LoomJobs queue, int count)
+    private static async Task EnqueueAsync(JobQueue queue, int count)
     {
         foreach (int[] some in Enumerable.Range(0, count).Chunk(1000))
         {
-            await queue.EnqueueManyAsync(some, i => new() { Key = $"{i}", Kind = "Sum" });
+            await queue.EnqueueManyAsync(some, i => new() { Id = $"{i}", Kind = "Sum" });
         }
     }
 
     private static async Task RunUntilAsync(
-        LoomJobs queue,
+        JobQueue queue,
         Func<JobQueueStatus, bool> isReached,
-        Func<JobClaim, CancellationToken, Task> handler
+        Func<JobContext, CancellationToken, Task> handler
     )
     {
-        await using RunningWorker worker = new(queue, handler, new() { TimeToLive = Day });
-        await Wait.UntilAsync(() => queue.GetStatusAsync().AsTask(), isReached, status => $"{status}");
+        await using RunningWorker worker = new(queue, handler, new() { LeaseTimeToLive = Day });
+        await Wait.UntilAsync(() => queue.GetStatusAsync(), isReached, status => $"{status}");
     }
 
     /// <summary>The dry run changes nothing, and Apply does.</summary>

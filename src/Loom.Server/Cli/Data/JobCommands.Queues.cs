@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
+using Loom.Jobs;
 using Loom.Platform;
 using Loom.Server.Errors;
-using Loom.Store.Jobs;
 
 namespace Loom.Server.Cli.Data;
 
@@ -20,7 +20,7 @@ internal static partial class JobCommands
             if (parsed.GetValue(workers))
             {
                 List<WorkerOutput> found = [];
-                foreach (LoomJobs each in queues)
+                foreach (JobQueue each in queues)
                 {
                     IReadOnlyList<JobWorkerInfo> own = await each.ListWorkersAsync(session.CancellationToken);
                     found.AddRange(own.Select(worker => new WorkerOutput(each.Name, worker)));
@@ -31,7 +31,7 @@ internal static partial class JobCommands
             }
 
             List<QueueOutput> all = [];
-            foreach (LoomJobs each in queues)
+            foreach (JobQueue each in queues)
             {
                 all.Add(new QueueOutput(each.Name, await each.GetStatusAsync(session.CancellationToken)));
             }
@@ -94,22 +94,29 @@ internal static partial class JobCommands
             (string? jobs, string? often) = (parsed.GetValue(most), parsed.GetValue(rate));
 
             // Both are checked before either is written.
-            (int? limit, JobRate? mostOften) = (
+            (int? limit, JobRateLimit? mostOften) = (
                 LimitOf(jobs ?? (often is null ? "" : "none")),
                 RateOf(often ?? "none")
             );
-            await (jobs is null ? ValueTask.CompletedTask : queue.SetLimitAsync(limit, token));
-            await (often is null ? ValueTask.CompletedTask : queue.SetRateAsync(mostOften, token));
+            if (jobs is not null)
+            {
+                await queue.SetConcurrencyLimitAsync(limit, token);
+            }
+
+            if (often is not null)
+            {
+                await queue.SetRateLimitAsync(mostOften, token);
+            }
         });
     }
 
-    private static JobRate? RateOf(string text) =>
+    private static JobRateLimit? RateOf(string text) =>
         text == "none" ? null
         : text.Split('/') is [var jobs, var time]
         && int.TryParse(jobs, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
         && count > 0
         && GoDuration.Parse(time, TimeSpan.FromDays(40).TotalMilliseconds) is { Ticks: > 0 } period
-            ? new JobRate(count, period)
+            ? new JobRateLimit(count, period)
         : throw CommandException.Usage(
             $"'{text}' is not a rate, and nothing was changed",
             "give a number and a duration of at most 40 days, such as 100/1m, or none"
@@ -147,7 +154,7 @@ internal static partial class JobCommands
     private static Command Control(
         CommandLineOptions common,
         Command command,
-        Func<ParseResult, LoomJobs, CancellationToken, ValueTask> change,
+        Func<ParseResult, JobQueue, CancellationToken, Task> change,
         Func<ParseResult, bool>? isOnQueue = null
     ) => OnQueue(common, command, async (parsed, session, queue) =>
         {
@@ -163,7 +170,7 @@ internal static partial class JobCommands
     private static Command OnQueue(
         CommandLineOptions common,
         Command command,
-        Func<ParseResult, CommandSession, LoomJobs, Task> action
+        Func<ParseResult, CommandSession, JobQueue, Task> action
     )
     {
         Argument<string> queue = new("queue") { Description = "the queue's name" };

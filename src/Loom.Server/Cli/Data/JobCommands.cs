@@ -2,11 +2,12 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Loom.Jobs;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary><c>loom jobs</c>: the library's <see cref="LoomJobs"/>, through a node.</summary>
+/// <summary><c>loom jobs</c>: the library's <see cref="JobQueue"/>, through a node.</summary>
 internal static partial class JobCommands
 {
     private const int DefaultLimit = 1_000;
@@ -67,7 +68,7 @@ internal static partial class JobCommands
         {
             int most = parsed.GetValue(limit) is > 0 and < int.MaxValue and var given ? given : int.MaxValue - 1;
             List<JobInfo> jobs = [];
-            foreach (LoomJobs each in queues)
+            foreach (JobQueue each in queues)
             {
                 jobs.AddRange(
                     await each.ListAsync(filter.Read(parsed), session.CancellationToken)
@@ -111,15 +112,15 @@ internal static partial class JobCommands
     private static Command Change(
         CommandLineOptions common,
         Command command,
-        Func<LoomJobs, string, CancellationToken, ValueTask<bool>> change,
+        Func<JobQueue, string, CancellationToken, Task<bool>> change,
         string fix,
-        Func<LoomJobs, JobFilter, CancellationToken, ValueTask<long>>? changeAll = null
+        Func<JobQueue, JobFilter, CancellationToken, Task<long>>? changeAll = null
     )
     {
         JobFilterOptions? options = changeAll is null ? null : new(command);
         return OnJob(common, command, writes: true, ChangeAsync, needsId: options is null);
 
-        async Task ChangeAsync(ParseResult parsed, CommandSession session, LoomJobs queue, string? id)
+        async Task ChangeAsync(ParseResult parsed, CommandSession session, JobQueue queue, string? id)
         {
             JobFilter filter = options?.Read(parsed) ?? new();
             if (id is null == (filter == new JobFilter()))
@@ -200,7 +201,7 @@ internal static partial class JobCommands
         return OnQueues(common, command, queue, async (parsed, session, queues) =>
         {
             List<(string, JobSchedule)> all = [];
-            foreach (LoomJobs each in queues)
+            foreach (JobQueue each in queues)
             {
                 IReadOnlyList<JobSchedule> own = await each.ListSchedulesAsync(session.CancellationToken);
                 all.AddRange(own.Select(schedule => (each.Name, schedule)));
@@ -215,7 +216,7 @@ internal static partial class JobCommands
         CommandLineOptions common,
         Command command,
         bool writes,
-        Func<ParseResult, CommandSession, LoomJobs, string?, Task> action,
+        Func<ParseResult, CommandSession, JobQueue, string?, Task> action,
         bool needsId = true
     )
     {
@@ -245,7 +246,7 @@ internal static partial class JobCommands
     private static Argument<string?> SomeQueue() =>
         new("queue") { Arity = ArgumentArity.ZeroOrOne, Description = "only this queue" };
 
-    private static async Task<JobDetails> RequireAsync(CommandSession session, LoomJobs queue, string id) =>
+    private static async Task<JobDetails> RequireAsync(CommandSession session, JobQueue queue, string id) =>
         await queue.GetAsync(id, session.CancellationToken)
         ?? throw new CommandException(
             ExitCode.NotFound,
@@ -258,16 +259,16 @@ internal static partial class JobCommands
         CommandLineOptions common,
         Command command,
         Argument<string?> only,
-        Func<ParseResult, CommandSession, LoomJobs[], Task<int>> action
+        Func<ParseResult, CommandSession, JobQueue[], Task<int>> action
     ) => common.SetAction(command, (parsed, session) => session.Client.ReadAsync<int>(async store =>
             {
                 IReadOnlyList<string> names = parsed.GetValue(only) is { } name
                     ? [name]
-                    : await LoomJobs.NamesAsync(store, session.CancellationToken);
+                    : await JobQueue.ListNamesAsync(store, session.CancellationToken);
                 return await action(parsed, session, [.. names.Select(each => Queue(store, each))]);
             }));
 
-    private static Task<int> RunAsync(CommandSession session, string queue, bool writes, Func<LoomJobs, Task> action)
+    private static Task<int> RunAsync(CommandSession session, string queue, bool writes, Func<JobQueue, Task> action)
     {
         return writes ? session.Client.WriteAsync(OnStoreAsync) : session.Client.ReadAsync(OnStoreAsync);
 
@@ -278,11 +279,11 @@ internal static partial class JobCommands
         }
     }
 
-    private static LoomJobs Queue(ILoomStore store, string name)
+    private static JobQueue Queue(ILoomStore store, string name)
     {
         try
         {
-            return new LoomJobs(store, name);
+            return new JobQueue(store, name);
         }
         catch (ArgumentException)
         {

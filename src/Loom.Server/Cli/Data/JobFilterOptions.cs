@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.Jobs;
 
 namespace Loom.Server.Cli.Data;
 
@@ -30,8 +31,8 @@ internal sealed class JobFilterOptions
             State = parsed.GetValue(state),
             IdPrefix = Text(prefix),
             Kind = Text(kind),
-            Key = Text(key),
-            Error = Text(error),
+            OrderOrConcurrencyKey = Text(key),
+            ErrorContains = Text(error),
         };
 
         // A variable that a script forgot to set must not choose all jobs.

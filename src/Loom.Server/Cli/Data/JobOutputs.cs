@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Loom.Jobs;
 using Loom.Platform;
 using Loom.Server.Cli.Shell;
 
@@ -45,7 +46,7 @@ internal sealed record JobOutput(
             job.Kind,
             job.OrderKey,
             job.ConcurrencyKey,
-            job.Parent,
+            job.ParentId,
             job.WaitsFor,
             JobTable.Text(job.Deadline),
             job.EndsAs is { } end ? JobTable.Text(end) : null,
@@ -88,10 +89,10 @@ internal readonly struct JobStepOutput(JobStep step)
     public string StartedAt => JobTable.Text(step.StartedAt);
     public double? Seconds => (step.EndedAt - step.StartedAt)?.TotalSeconds;
     public string? DueAt => JobTable.Text(step.DueAt);
-    public string Undo => JobTable.Text(step.Undo);
+    public string Undo => JobTable.Text(step.UndoState);
     public string? UndoneAt => JobTable.Text(step.UndoneAt);
     public string? Worker => step.Worker;
-    public string? Queue => step.Queue;
+    public string? Queue => step.ChildQueue;
     public string? Error => step.Error;
     public string? Result => DataWriter.TryText(step.Result);
     public byte[]? ResultBase64 => DataWriter.TryBinary(step.Result);
@@ -120,10 +121,10 @@ internal readonly struct QueueOutput(string queue, JobQueueStatus status) : IJso
     public bool Paused => status.IsPaused;
 
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
-    public int? Limit => status.Limit;
+    public int? Limit => status.ConcurrencyLimit;
 
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
-    public string? Rate => status.Rate is { } rate ? $"{rate.Count}/{GoDuration.Write(rate.Period)}" : null;
+    public string? Rate => status.RateLimit is { } rate ? $"{rate.Count}/{GoDuration.Write(rate.Period)}" : null;
 }
 
 internal readonly struct ScheduleOutput(string queue, JobSchedule schedule) : IJsonOutput
@@ -132,6 +133,6 @@ internal readonly struct ScheduleOutput(string queue, JobSchedule schedule) : IJ
     public string Name => schedule.Name;
     public string Cron => schedule.Cron;
     public string TimeZone => schedule.Options.TimeZone;
-    public string Next => JobTable.Text(schedule.Next);
+    public string Next => JobTable.Text(schedule.NextRunAt);
     public bool Paused => schedule.IsPaused;
 }

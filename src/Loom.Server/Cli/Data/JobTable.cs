@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
+using Loom.Jobs;
 using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Data;
@@ -66,7 +67,7 @@ internal static class JobTable
             ("kind", Printable(info.Kind)),
             ("undo", Undo(info)),
             ("waits for", Printable(info.WaitsFor)),
-            ("parent", Printable(info.Parent)),
+            ("parent", Printable(info.ParentId)),
             ("order key", Printable(info.OrderKey)),
             ("concurrency", Printable(info.ConcurrencyKey)),
             ("attempts", Attempts(info)),
@@ -167,10 +168,10 @@ internal static class JobTable
                 : null,
             step.Attempts > 1 ? $"{step.Attempts} attempts" : null,
             step.DueAt is null ? null : $"due {Text(step.DueAt)}",
-            step.Queue is null ? null : $"queue {step.Queue}",
-            step.Undo is JobUndoState.None or JobUndoState.Possible
+            step.ChildQueue is null ? null : $"queue {step.ChildQueue}",
+            step.UndoState is JobUndoState.None or JobUndoState.Possible
                 ? null
-                : $"undo {Text(step.Undo)} {Text(step.UndoneAt)}".TrimEnd(),
+                : $"undo {Text(step.UndoState)} {Text(step.UndoneAt)}".TrimEnd(),
             Lines(step.Error).FirstOrDefault(),
         ];
         return Printable(string.Join(", ", parts.OfType<string>()));

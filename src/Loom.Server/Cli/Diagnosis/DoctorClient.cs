@@ -1,3 +1,4 @@
+using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Doctor;
 using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Client;
@@ -164,7 +165,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
                     ),
                 wait + Slack
             );
-            return ReportJson.Read(response.Facts.Span, ReportJson.Default.ClusterReport)
+            return ReportJson.Read(response.Facts.Span, ClusterReportJson.Default.ClusterReport)
                 ?? throw CommandException.Failure(
                     $"{visit.Facts.Address} gave facts that this version of loom cannot read",
                     "run the doctor with the version of loom that the node has"

@@ -1,8 +1,8 @@
 using System.Text.Json;
+using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Doctor;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
@@ -115,7 +115,7 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
                 one.Check.Fix
             )),
             Seen.Cluster is { } cluster
-                ? JsonSerializer.SerializeToElement(cluster, ReportJson.Default.ClusterReport)
+                ? JsonSerializer.SerializeToElement(cluster, ClusterReportJson.Default.ClusterReport)
                 : null
         );
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Doctor;
 using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Shell;

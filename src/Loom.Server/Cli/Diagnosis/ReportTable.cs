@@ -1,6 +1,6 @@
+using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Doctor;
 using Loom.Server.Cli.Shell;
-using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 

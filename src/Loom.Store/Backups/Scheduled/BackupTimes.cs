@@ -1,6 +1,5 @@
 using Cronos;
 using Loom.Platform;
-using Loom.Store.Model;
 
 namespace Loom.Store.Backups;
 
@@ -27,10 +26,14 @@ internal sealed class BackupTimes
 
         try
         {
-            CronExpression cron = CronText.Parse(text);
+            bool hasSeconds = text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length == 6;
+            CronExpression cron = CronExpression.Parse(
+                text,
+                hasSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard
+            );
             return cron.GetNextOccurrence(DateTime.UtcNow) is null ? null : new BackupTimes(cron, default);
         }
-        catch (ArgumentException)
+        catch (Exception exception) when (exception is FormatException or ArgumentException or MissingSeedException)
         {
             return null;
         }

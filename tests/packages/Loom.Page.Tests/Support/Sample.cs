@@ -1,3 +1,4 @@
+using Loom.Jobs;
 using Loom.TestSupport;
 using static Loom.Page.Tests.Support.Fleet;
 
@@ -30,23 +31,23 @@ internal sealed class Sample : IAsyncDisposable
         }
 
         await store.PutAsync(Bytes("secret/beside"), default, lease: 0xa1);
-        LoomJobs mail = new(store, "mail");
-        await mail.EnqueueAsync("", new() { Key = "now", Kind = "Send" });
+        JobQueue mail = new(store, "mail");
+        await mail.EnqueueAsync("", new() { Id = "now", Kind = "Send" });
         await mail.EnqueueAsync(
             "",
             new()
             {
-                Key = "later",
+                Id = "later",
                 Kind = "Send",
                 Delay = Long,
             }
         );
-        JobWorkerOptions options = new() { TimeToLive = Long, DrainTimeout = TimeSpan.Zero };
+        JobWorkerOptions options = new() { LeaseTimeToLive = Long, DrainTimeout = TimeSpan.Zero };
         sample.held.Push(new RunningWorker(mail, (_, token) => Task.Delay(Timeout.Infinite, token), options));
         await RunningWorker.UntilAsync(mail, "now", job => job.State == JobState.Running);
 
-        LoomJobs provision = new(store, "provision");
-        options = new() { TimeToLive = Long, Kinds = ["CreateCluster", "CreateVm"] };
+        JobQueue provision = new(store, "provision");
+        options = new() { LeaseTimeToLive = Long, Kinds = ["CreateCluster", "CreateVm"] };
         sample.held.Push(new RunningWorker(provision, ProvisionAsync, options));
         foreach (string id in (string[])["cluster-6", "cluster-7", "cluster-8"])
         {
@@ -54,7 +55,7 @@ internal sealed class Sample : IAsyncDisposable
                 id,
                 new()
                 {
-                    Key = id,
+                    Id = id,
                     Kind = "CreateCluster",
                     MaxAttempts = 1,
                 }
@@ -76,7 +77,7 @@ internal sealed class Sample : IAsyncDisposable
     }
 
     /// <summary>cluster-6 is undone, an undo of cluster-7 fails, and cluster-8 waits for its approval.</summary>
-    private static async Task ProvisionAsync(JobClaim job, CancellationToken token)
+    private static async Task ProvisionAsync(JobContext job, CancellationToken token)
     {
         static Task WorkAsync(CancellationToken token) => Task.Delay(20, token);
         if (job.Info.Kind == "CreateVm")
@@ -87,15 +88,15 @@ internal sealed class Sample : IAsyncDisposable
         }
 
         await job.StepAsync("network", WorkAsync, undo: ct =>
-            job.Id == "cluster-7" ? job.FailAsync("The network is in use.", false, ct).AsTask() : WorkAsync(ct)
+            job.Id == "cluster-7" ? job.FailAsync("The network is in use.", false, ct) : WorkAsync(ct)
         );
         await Task.WhenAll(
-            Enumerable.Range(1, 2).Select(n => job.CallAsync($"vm-{n}", n, new() { Kind = "CreateVm" }))
+            Enumerable.Range(1, 2).Select(n => job.CallChildAsync($"vm-{n}", n, new() { Kind = "CreateVm" }))
         );
         await (
             job.Id == "cluster-8"
                 ? job.WaitForSignalAsync<bool>("approve", Long)
-                : job.StepAsync("dns", ct => job.FailAsync("The zone is full.", false, ct).AsTask())
+                : job.StepAsync("dns", ct => job.FailAsync("The zone is full.", false, ct))
         );
     }
 }

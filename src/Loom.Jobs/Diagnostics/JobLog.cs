@@ -1,0 +1,129 @@
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Jobs;
+
+/// <summary>The log lines of workers (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <remarks>The name of a method is the name of its event.</remarks>
+internal static partial class JobLog
+{
+    public const string Category = "Loom.Jobs";
+
+    [LoggerMessage(3101, LogLevel.Warning, "Attempt {Attempt} of the job {Job} in {Queue} failed.")]
+    public static partial void JobFailed(this ILogger log, Exception? failure, int attempt, string job, string queue);
+
+    [LoggerMessage(
+        3102,
+        LogLevel.Error,
+        "The job {Job} in {Queue} is put aside after {Attempts} attempts. Mend the cause, then retry it. Last error: {Error}"
+    )]
+    public static partial void JobIsDead(this ILogger log, string job, string queue, int attempts, string? error);
+
+    [LoggerMessage(
+        3103,
+        LogLevel.Warning,
+        "This worker lost the job {Job} in {Queue}: the job was cancelled, or the worker's lease ended."
+    )]
+    public static partial void JobLost(this ILogger log, string job, string queue);
+
+    [LoggerMessage(
+        3104,
+        LogLevel.Warning,
+        "The end of the job {Job} in {Queue} was not confirmed. It may run again: {Message}"
+    )]
+    public static partial void JobEndNotSaved(this ILogger log, string job, string queue, string message);
+
+    [LoggerMessage(3105, LogLevel.Warning, "This worker cannot claim jobs of {Queue}, and keeps trying: {Message}")]
+    public static partial void JobsNotClaimed(this ILogger log, string queue, string message);
+
+    [LoggerMessage(
+        3106,
+        LogLevel.Warning,
+        "This worker cannot run the schedule {Schedule} in {Queue}, and keeps trying: {Message}"
+    )]
+    public static partial void ScheduleRefused(this ILogger log, string schedule, string queue, string message);
+
+    [LoggerMessage(
+        3107,
+        LogLevel.Warning,
+        "The handler threw after it had ended the job {Job} in {Queue}. The job stays as it is."
+    )]
+    public static partial void HandlerThrewLate(this ILogger log, Exception failure, string job, string queue);
+
+    [LoggerMessage(3108, LogLevel.Error, "The worker of {Queue} has ended, and starts again after a pause.")]
+    public static partial void WorkerEnded(this ILogger log, Exception failure, string queue);
+
+    [LoggerMessage(
+        3109,
+        LogLevel.Information,
+        "This worker stops, and gives the job {Job} in {Queue} back. The attempt does not count."
+    )]
+    public static partial void JobGivenBack(this ILogger log, Exception? exception, string job, string queue);
+
+    [LoggerMessage(
+        3110,
+        LogLevel.Warning,
+        "This worker cannot wake, take over or forget jobs of {Queue}, and keeps trying: {Message}"
+    )]
+    public static partial void TimersRefused(this ILogger log, string queue, string message);
+
+    [LoggerMessage(3111, LogLevel.Warning, "{Hook} threw for the job {Job} in {Queue}. The worker goes on without it.")]
+    public static partial void JobHookFailed(
+        this ILogger log,
+        Exception failure,
+        string hook,
+        string job,
+        string queue
+    );
+
+    [LoggerMessage(
+        3112,
+        LogLevel.Warning,
+        "The schedule {Schedule} in {Queue} was changed or removed after a host declared it as this one does. It stays so. To put it back, raise JobScheduleOptions.Version."
+    )]
+    public static partial void ScheduleNotPutBack(this ILogger log, string schedule, string queue);
+
+    [LoggerMessage(
+        3113,
+        LogLevel.Warning,
+        "Attempt {Attempt} of the {What} {Step} of the job {Job} in {Queue} failed."
+    )]
+    public static partial void StepFailed(
+        this ILogger log,
+        Exception failure,
+        int attempt,
+        string what,
+        string step,
+        string job,
+        string queue
+    );
+
+    [LoggerMessage(3114, LogLevel.Warning, "This worker leaves the job {Job} in {Queue} to other workers: {Message}")]
+    public static partial void JobLeft(this ILogger log, string job, string queue, string message);
+
+    [LoggerMessage(
+        3115,
+        LogLevel.Warning,
+        "The handler of the job {Job} in {Queue} ignores its token. The job keeps its place until the handler returns, or this process ends."
+    )]
+    public static partial void HandlerHangs(this ILogger log, string job, string queue);
+
+    [LoggerMessage(
+        3116,
+        LogLevel.Warning,
+        "The handler of the job {Job} in {Queue} has returned without the {Step}, which an earlier run has recorded. Unless a new version has dropped it, a name or a branch rests on a value that is no step's result."
+    )]
+    public static partial void StepPassedOver(this ILogger log, string job, string queue, string step);
+
+    [LoggerMessage(
+        3160,
+        LogLevel.Warning,
+        "The schedule {Schedule} in {Queue} would next fall due at {Stored:u}, because a date was wrong. This worker moves that to {Next:u}."
+    )]
+    public static partial void SchedulePulledBack(
+        this ILogger log,
+        string schedule,
+        string queue,
+        DateTimeOffset stored,
+        DateTimeOffset next
+    );
+}

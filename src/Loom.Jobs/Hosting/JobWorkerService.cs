@@ -1,0 +1,63 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Loom.Jobs;
+
+/// <summary>Runs the worker of one queue for as long as the host runs. A fault of the worker does not end the host.</summary>
+internal sealed class JobWorkerService(JobQueue jobs, IServiceProvider services, QueueHandlers handlers)
+    : JobService(jobs)
+{
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(10);
+
+    private readonly JobWorkerOptions options = handlers.OptionsIn(services);
+    private readonly CancellationTokenSource abandon = new();
+
+    /// <summary>When the host's time is over, the jobs are given back while the store is still open.</summary>
+    public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await base.StopAsync(cancellationToken).ConfigureAwait(false);
+        if (ExecuteTask is { IsCompleted: false } running)
+        {
+            // Without a quorum, the worker's lease bounds this wait.
+            await abandon.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    public override void Dispose()
+    {
+        base.Dispose();
+        abandon.Dispose();
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
+
+        // Services stop one after the other, but all workers drain at once, and before the services of their handlers.
+        CancellationToken hostStops = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, hostStops);
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                Task running = Jobs.RunUntilAsync(HandleAsync, options, stop.Token, abandon.Token);
+                NoteBegun();
+                await running.ConfigureAwait(false);
+            }
+            catch (ObjectDisposedException)
+            {
+                // The store is closed for good.
+                return;
+            }
+            // Whatever ends the worker must not end the host.
+            catch (Exception exception)
+            {
+                options.LoggerFactory?.CreateLogger(JobLog.Category).WorkerEnded(exception, Jobs.Name);
+                await Task.Delay(RestartDelay, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private Task HandleAsync(JobContext job, CancellationToken token) => handlers.RunAsync(services, job, token);
+}

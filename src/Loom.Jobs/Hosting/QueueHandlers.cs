@@ -1,0 +1,66 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Jobs;
+
+/// <summary>The handlers that a host has for one queue. They share one worker.</summary>
+internal sealed class QueueHandlers(string queue, string? store = null)
+{
+    private readonly Dictionary<string, Func<IServiceProvider, JobContext, CancellationToken, Task>> byKind = [];
+
+    /// <summary>The key of the queue's <see cref="JobQueue"/> among the services.</summary>
+    public string ServiceKey => store is null ? queue : $"{store}/{queue}";
+
+    public JobWorkerOptions Options { get; } = new();
+
+    public IReadOnlyCollection<string> Kinds => byKind.Keys;
+
+    public void Add(string kind, Func<IServiceProvider, JobContext, CancellationToken, Task> handler)
+    {
+        if (!byKind.TryAdd(kind, handler))
+        {
+            throw new InvalidOperationException(
+                $"The queue {queue} has a handler for the kind '{kind}' already. Remove one, or give its payload another [JobKind]."
+            );
+        }
+    }
+
+    /// <summary>The options of the worker in a host that was built.</summary>
+    public JobWorkerOptions OptionsIn(IServiceProvider services)
+    {
+        JobWorkerOptions options = Options.Checked();
+        options.Kinds = Kinds;
+        options.LoggerFactory ??= services.GetService<ILoggerFactory>();
+        options.OnDead = async (job, token) =>
+        {
+            await (Options.OnDead?.Invoke(job, token) ?? Task.CompletedTask).ConfigureAwait(false);
+            AsyncServiceScope scope = services.CreateAsyncScope();
+            await using (scope.ConfigureAwait(false))
+            {
+                foreach (IJobMiddleware middleware in scope.ServiceProvider.GetServices<IJobMiddleware>())
+                {
+                    await middleware.OnDeadAsync(job, token).ConfigureAwait(false);
+                }
+            }
+        };
+        return options;
+    }
+
+    public async Task RunAsync(IServiceProvider services, JobContext job, CancellationToken token)
+    {
+        AsyncServiceScope scope = services.CreateAsyncScope();
+        await using (scope.ConfigureAwait(false))
+        {
+            // Inside the middleware and the scope, so that both last until the steps have ended, and no longer.
+            Func<Task> run = () =>
+                job.Run.DriveAsync(() => byKind[job.Held.Record.Kind!](scope.ServiceProvider, job, token));
+            foreach (IJobMiddleware middleware in scope.ServiceProvider.GetServices<IJobMiddleware>().Reverse())
+            {
+                Func<Task> inner = run;
+                run = () => middleware.RunAsync(job, inner, token);
+            }
+
+            await run().ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,102 @@
+namespace Loom.Jobs;
+
+/// <summary>The queues on one replica, for the dashboard, the metrics and the doctor. It needs no quorum, and its work is bounded.</summary>
+internal static class QueueSurvey
+{
+    public const int MostQueues = 50;
+
+    // So many open jobs, and so many timers, are read to find a job that is due.
+    private const int Sample = 20;
+
+    public static TransactionRunner Local(ILoomStore store) => JobReads.RunnerOf(store, ReadConsistency.Local);
+
+    /// <summary>As <c>JobQueue.ListNamesAsync</c>, but with a bound.</summary>
+    public static (List<string> Names, bool More) NamesOf(ILoomLocalStore store)
+    {
+        List<string> names = [];
+        KeyRange rest = KeyRange.Prefix(JobKeys.Root);
+        for (
+            int reads = 0;
+            store.Range(new(rest) { Limit = 1, KeysOnly = true }).KeyValues is [KeyValue first];
+            reads++
+        )
+        {
+            if (reads == MostQueues)
+            {
+                return (names, true);
+            }
+
+            rest = rest with { Start = JobReads.PassQueue(first.Key, names) };
+        }
+
+        return (names, false);
+    }
+
+    /// <summary>The first <see cref="MostQueues"/> queues by name. Empty while the replica cannot be read.</summary>
+    public static async Task<List<QueueReport>> OfAllAsync(ILoomLocalStore store, CancellationToken token)
+    {
+        List<QueueReport> queues = [];
+        try
+        {
+            foreach (string name in NamesOf(store).Names)
+            {
+                queues.Add(await OfAsync(store, new JobQueue(Local(store), name), token).ConfigureAwait(false));
+            }
+
+            return queues;
+        }
+        catch (LoomException)
+        {
+            // The other metrics and findings say why, and must still be given.
+            return [];
+        }
+    }
+
+    public static async Task<QueueReport> OfAsync(ILoomLocalStore store, JobQueue queue, CancellationToken token)
+    {
+        JobQueueStatus status = await queue.GetStatusAsync(token).ConfigureAwait(false);
+        bool isIdle = status is { Waiting: > 0, Running: 0, IsPaused: false, RateLimit: null };
+        return new QueueReport
+        {
+            Name = queue.Name,
+            Waiting = status.Waiting,
+            Running = status.Running,
+            Done = status.Done,
+            Dead = status.Dead,
+            Cancelled = status.Cancelled,
+            IsPaused = status.IsPaused,
+            Limit = status.ConcurrencyLimit,
+            StalledSeconds = isIdle ? LongestDue(store, queue.Keys) : 0,
+        };
+    }
+
+    /// <summary>In seconds. Without a worker no timer fires, so a job that is due may still be parked.</summary>
+    private static double LongestDue(ILoomLocalStore store, JobKeys keys)
+    {
+        DateTimeOffset now = store.Time.GetUtcNow();
+        IEnumerable<KeyValue> parked = store
+            .Range(new(keys.Timer.All) { Limit = Sample, KeysOnly = true })
+            .KeyValues.Select(pair =>
+                keys.TimerOf(pair.Key) is { } timer && timer.Time <= now ? store.Get(keys.Parked[timer.Id]) : null
+            )
+            .OfType<KeyValue>();
+        JobRecord[] records =
+        [
+            .. store
+                .Range(new(keys.Ready.All) { Limit = Sample })
+                .KeyValues.Concat(parked)
+                .Select(pair => JobRecord.Read(pair.Value)),
+        ];
+
+        // No worker may take a job while an earlier one of its order waits. One that has run is the first.
+        HashSet<string?> heldUp = [.. records.Where(record => record.DueAt > now).Select(record => record.OrderKey)];
+        return records
+            .Where(record =>
+                record is not { OrderKey: { } key, Worker: null }
+                || !(heldUp.Contains(key) || store.Get(keys.Order[key]) is not null)
+            )
+            .Select(record => (now - (record.DueSince ?? record.CreatedAt)).TotalSeconds)
+            .Append(0)
+            .Max();
+    }
+}

@@ -1,0 +1,66 @@
+using System.Text.Json;
+using Loom.Store.Records;
+
+namespace Loom.Jobs;
+
+/// <summary>A job with its payload, progress and result, as they were at one revision of the store.</summary>
+public sealed record JobDetails
+{
+    /// <summary>The state, attempts and times of the job.</summary>
+    public required JobInfo Info { get; init; }
+
+    /// <summary>The enqueued payload as bytes. It is empty once the job is done.</summary>
+    public ReadOnlyMemory<byte> Payload { get; init; }
+
+    /// <summary>
+    /// The progress that a handler saved last, as bytes. It is empty if none was saved, and once the job is done.
+    /// </summary>
+    public ReadOnlyMemory<byte> Progress { get; init; }
+
+    /// <summary>
+    /// The value that the handler gave to <see cref="JobContext.SetResult{T}"/>, as bytes. It is empty until the job is
+    /// done, and if the handler set none.
+    /// </summary>
+    public ReadOnlyMemory<byte> Result { get; init; }
+
+    /// <summary>Those of the store that it was read from.</summary>
+    internal JsonSerializerOptions? JsonOptions { get; init; }
+
+    /// <summary>Deserializes the payload, for example to inspect a dead job.</summary>
+    /// <exception cref="LoomException">The payload is no value of this type, or the job is of another kind.</exception>
+    /// <exception cref="InvalidOperationException">The job is done, so its payload was deleted.</exception>
+    public T GetPayload<T>()
+    {
+        JobKindAttribute.Require<T>(Info.Id, Info.Kind);
+        return Info.State == JobState.Done && Payload.IsEmpty
+            ? throw new InvalidOperationException(
+                $"The job {Info.Id} is done, so its payload is deleted. Keep what you need with SetResult."
+            )
+            : StoreJson.Of<T>(JsonOptions).Read(Info.Id, Payload);
+    }
+
+    /// <summary>Deserializes the result of a job that is done.</summary>
+    /// <returns>The result, or the default of the type if the handler set none.</returns>
+    /// <exception cref="InvalidOperationException">
+    /// The job is not done. The message has its state and its last error.
+    /// </exception>
+    /// <exception cref="LoomException">The result is no value of this type.</exception>
+    public T? GetResult<T>() =>
+        Info.State != JobState.Done
+            ? throw new InvalidOperationException(
+                $"The job {Info.Id} has no result: its state is {Info.State}. Check Info.State first. Last error: {Info.Error ?? "none"}"
+            )
+        : Result.IsEmpty ? default
+        : StoreJson.Of<T>(JsonOptions).Read(Info.Id, Result);
+
+    /// <summary>Compares all properties, and the bytes by their contents.</summary>
+    public bool Equals(JobDetails? other) =>
+        other is not null
+        && Info == other.Info
+        && Payload.Span.SequenceEqual(other.Payload.Span)
+        && Progress.Span.SequenceEqual(other.Progress.Span)
+        && Result.Span.SequenceEqual(other.Result.Span);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => Info.GetHashCode();
+}

@@ -1,0 +1,41 @@
+namespace Loom.Jobs;
+
+/// <summary>
+/// Chooses the jobs to list, cancel, retry or purge. A job must match every property that is not null.
+/// </summary>
+public sealed record JobFilter
+{
+    /// <summary>Matches the jobs in this state.</summary>
+    public JobState? State { get; init; }
+
+    /// <summary>Matches the jobs whose id starts with this text.</summary>
+    public string? IdPrefix { get; init; }
+
+    /// <summary>Matches the jobs of this kind.</summary>
+    public string? Kind { get; init; }
+
+    /// <summary>
+    /// Matches the jobs that have this <see cref="JobOptions.OrderKey"/> or <see cref="JobOptions.ConcurrencyKey"/>.
+    /// </summary>
+    public string? OrderOrConcurrencyKey { get; init; }
+
+    /// <summary>Matches the jobs whose last error contains this text, ignoring case.</summary>
+    public string? ErrorContains { get; init; }
+
+    /// <summary>The jobs in one state.</summary>
+    public static implicit operator JobFilter(JobState state) => new() { State = state };
+
+    /// <summary>The reader has chosen the ids.</summary>
+    internal bool Matches(JobRecord job) =>
+        (State ?? job.State) == job.State
+        && (Kind ?? job.Kind) == job.Kind
+        && (
+            OrderOrConcurrencyKey is null
+            || OrderOrConcurrencyKey == job.OrderKey
+            || OrderOrConcurrencyKey == job.ConcurrencyKey
+        )
+        && (
+            ErrorContains is null
+            || $"{job.UndoError}\n{job.Error}".Contains(ErrorContains, StringComparison.OrdinalIgnoreCase)
+        );
+}

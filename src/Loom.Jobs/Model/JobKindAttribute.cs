@@ -1,0 +1,61 @@
+using System.Reflection;
+
+namespace Loom.Jobs;
+
+/// <summary>
+/// Gives a type of payload the name under which its jobs are stored. Without it, the kind is the type's full name, such
+/// as <c>Shop.Export</c>. So add it before you rename or move a type whose jobs may still wait.
+/// </summary>
+/// <param name="name">1 to 200 characters, without '/'.</param>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Interface)]
+public sealed class JobKindAttribute(string name) : Attribute
+{
+    /// <summary>The name of the kind.</summary>
+    public string Name => name;
+
+    /// <summary>Null: the type does not say what its job is for, as text, numbers, lists and anonymous types do not.</summary>
+    internal static string? Of<T>() => Known<T>.Options.Kind;
+
+    /// <summary>The given kind, or else that of the type.</summary>
+    /// <exception cref="ArgumentException">Neither has one.</exception>
+    internal static string Or<T>(string? kind) =>
+        kind
+        ?? Of<T>()
+        ?? throw new ArgumentException(
+            $"A job needs a kind, and the type {typeof(T).Name} gives none. Nothing was written. Use a record of your own as the payload, or set Kind in the options."
+        );
+
+    /// <summary>The options, with the kind of the type unless they name one.</summary>
+    internal static JobOptions Add<T>(JobOptions? options) =>
+        Or<T>(options?.Kind) is var kind && (options ??= Known<T>.Options).Kind is null
+            ? options with
+            {
+                Kind = kind,
+            }
+            : options!;
+
+    /// <summary>Refuses to read the payload of a job as a type of another kind.</summary>
+    internal static void Require<T>(string id, string? stored)
+    {
+        if (Of<T>() is { } asked && stored != asked)
+        {
+            throw new UnreadableJobException(
+                $"The job {id} is of the kind '{stored}', and {typeof(T).Name} is of the kind '{asked}'. If the type was renamed, give it [JobKind(\"{stored}\")].",
+                inner: null
+            );
+        }
+    }
+
+    private static class Known<T>
+    {
+        public static readonly JobOptions Options = new()
+        {
+            Kind = typeof(T).GetCustomAttribute<JobKindAttribute>()?.Name
+                ?? (IsOwn(typeof(T)) ? typeof(T).FullName!.Replace('+', '.') : null),
+        };
+
+        private static bool IsOwn(Type type) =>
+            type is { IsGenericType: false, IsArray: false, Name: not ['<', ..] }
+            && type.Namespace?.Split('.')[0] != nameof(System);
+    }
+}

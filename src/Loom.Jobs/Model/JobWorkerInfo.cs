@@ -1,0 +1,38 @@
+using System.Text.Json;
+
+namespace Loom.Jobs;
+
+/// <summary>A worker of a queue that is alive, as it has described itself.</summary>
+public sealed record JobWorkerInfo
+{
+    /// <summary>The name of the worker (see <see cref="JobWorkerOptions.Name"/>).</summary>
+    public required string Name { get; init; }
+
+    /// <summary>The machine's name and the id of the process: <c>web7:4711</c>.</summary>
+    public string? Process { get; init; }
+
+    /// <summary>The datacenter in the options of the worker's store. It is empty if they name none.</summary>
+    public string? Datacenter { get; init; }
+
+    /// <summary>The informational version of the application's entry assembly, or null if it has none.</summary>
+    public string? Version { get; init; }
+
+    /// <summary>The kinds of job that the worker takes, or null if it takes all.</summary>
+    public IReadOnlyList<string>? Kinds { get; init; }
+
+    /// <summary>Bytes that no worker wrote read as one without a name.</summary>
+    internal static JobWorkerInfo Read(KeyValue pair)
+    {
+        try
+        {
+            return
+                JsonSerializer.Deserialize(pair.Value.Span, JobJson.Default.JobWorkerInfo) is { Name: not null } worker
+                ? worker
+                : new() { Name = "" };
+        }
+        catch (JsonException)
+        {
+            return new() { Name = "" };
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Jobs;
+
+/// <summary>The options of the worker that runs the jobs of one queue in one process.</summary>
+public sealed class JobWorkerOptions
+{
+    /// <summary>
+    /// How many jobs this worker runs at once, from 1 to 10,000. Suspended jobs do not count. The default is 16.
+    /// </summary>
+    public int MaxConcurrency { get; set; } = 16;
+
+    /// <summary>
+    /// How long a worker that has died or is cut off keeps its jobs, before others take them over. A healthy worker
+    /// renews its lease, so this does not limit how long a job may run. The default is 4 s. Use whole seconds, and at
+    /// least one and a half election timeouts.
+    /// </summary>
+    public TimeSpan LeaseTimeToLive { get; set; } = TimeSpan.FromSeconds(4);
+
+    /// <summary>
+    /// The kinds of job that this worker takes. By default it takes all. A host sets this from its handlers.
+    /// </summary>
+    public IReadOnlyCollection<string>? Kinds { get; set; }
+
+    /// <summary>
+    /// How long one run of a handler may take, for jobs without their own <see cref="JobOptions.Timeout"/>. It is at
+    /// most 40 days. By default there is no limit.
+    /// </summary>
+    public TimeSpan? Timeout { get; set; }
+
+    /// <summary>
+    /// The wait after a job's first failure. It doubles with each further attempt. Each wait is up to a fifth shorter,
+    /// at random, so that jobs which failed together do not return together. Default 1 s.
+    /// </summary>
+    public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>The longest wait between two attempts. Default 2 hours.</summary>
+    public TimeSpan MaxRetryDelay { get; set; } = TimeSpan.FromHours(2);
+
+    /// <summary>
+    /// Your own backoff, in place of <see cref="RetryDelay"/>. It gets the job and the exception, if there is one, and
+    /// returns the wait before the next attempt, or null for no further attempt. For a step, the attempts in the info
+    /// are those of the step. If the function throws, the usual wait applies.
+    /// </summary>
+    public Func<JobInfo, Exception?, TimeSpan?>? RetryPolicy { get; set; }
+
+    /// <summary>
+    /// Called after this worker has put a job aside as dead. A process that dies at that moment misses the call. For work
+    /// that must follow a failure, give a step an undo.
+    /// </summary>
+    public Func<JobInfo, CancellationToken, Task>? OnDead { get; set; }
+
+    /// <summary>
+    /// How long a job waits when its worker has died twice in a row. Then it runs alone in its worker. Give your
+    /// supervisor this time to bring a server back. Default 30 s.
+    /// </summary>
+    public TimeSpan TakeoverDelay { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// How long handlers may go on after a stop, before their tokens are cancelled. Keep it below the host's shutdown
+    /// timeout. A step that runs when its job is cancelled, or fails, gets as long to finish.
+    /// It counts real time, also in tests. Default 5 s; at most a day.
+    /// </summary>
+    public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// How long the store keeps a completed job, and so how long its <see cref="JobOptions.Id"/> stays taken. It may
+    /// stay 2 % and 3 s longer. The default is 1 hour, and the minimum 1 minute.
+    /// </summary>
+    public TimeSpan DoneRetention { get; set; } = TimeSpan.FromHours(1);
+
+    /// <summary>
+    /// How long the store keeps a dead or cancelled job. The first worker that sees the end of the job applies its own
+    /// value. The default is 14 days, and the minimum 1 minute.
+    /// </summary>
+    public TimeSpan DeadRetention { get; set; } = TimeSpan.FromDays(14);
+
+    /// <summary>What <see cref="JobInfo.Worker"/> shows. Default: the member and its datacenter, <c>east1@east</c>, or else the machine and the process.</summary>
+    public string? Name { get; set; }
+
+    /// <summary>
+    /// Where the worker logs, with the category <c>Loom.Jobs</c>. In a host the default is the host's factory. Without
+    /// a host, nothing is logged by default.
+    /// </summary>
+    public ILoggerFactory? LoggerFactory { get; set; }
+
+    /// <summary>A checked copy, which later changes by the caller do not reach.</summary>
+    internal JobWorkerOptions Checked()
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(MaxConcurrency, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxConcurrency, 10_000);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(LeaseTimeToLive, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(LeaseTimeToLive, JobRecord.LongestWait);
+        JobOptions.CheckWait(RetryDelay);
+        JobOptions.CheckWait(MaxRetryDelay);
+        ArgumentOutOfRangeException.ThrowIfLessThan(DoneRetention, TimeSpan.FromMinutes(1));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(DoneRetention, JobRecord.LongestWait);
+        JobOptions.CheckWait(TakeoverDelay);
+        ArgumentOutOfRangeException.ThrowIfLessThan(DrainTimeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(DrainTimeout, TimeSpan.FromDays(1));
+        ArgumentOutOfRangeException.ThrowIfLessThan(DeadRetention, TimeSpan.FromMinutes(1));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(DeadRetention, JobRecord.LongestWait);
+        JobOptions.CheckTimeout(Timeout);
+        JobWorkerOptions copy = (JobWorkerOptions)MemberwiseClone();
+        copy.Kinds = Kinds?.ToHashSet(StringComparer.Ordinal);
+        return copy;
+    }
+
+    internal TimeSpan DelayAfter(int attempts) =>
+        TimeSpan.FromSeconds(
+            Math.Min(MaxRetryDelay.TotalSeconds, RetryDelay.TotalSeconds * Math.Pow(2, Math.Min(attempts - 1, 60)))
+                * (1 - (Random.Shared.NextDouble() / 5))
+        );
+}

@@ -1,0 +1,22 @@
+namespace Loom.Jobs;
+
+/// <summary>The options of one step. Its undo gets as many attempts, and the same timeout.</summary>
+public sealed record StepOptions
+{
+    /// <summary>
+    /// How often the step may throw before it has failed for good. An attempt that is lost with its worker does not
+    /// count. The default is the job's <see cref="JobOptions.MaxAttempts"/>.
+    /// </summary>
+    public int? MaxAttempts { get; init; }
+
+    /// <summary>
+    /// How long one attempt may take before its token is cancelled, at most 40 days. By default there is no limit.
+    /// </summary>
+    public TimeSpan? Timeout { get; init; }
+
+    /// <summary>
+    /// Whether the step throws <see cref="StepFailedException"/> after its last attempt, so that the handler can
+    /// continue. By default the job fails for good at once, and no further code of its handler runs.
+    /// </summary>
+    public bool MayFail { get; init; }
+}

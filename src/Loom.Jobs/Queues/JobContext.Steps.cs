@@ -1,0 +1,289 @@
+using System.Runtime.CompilerServices;
+
+namespace Loom.Jobs;
+
+// The calls that a job records (docs/embed/job-steps.md).
+public sealed partial class JobContext
+{
+    /// <summary>
+    /// Runs a function as a durable step, and stores its result. Loom replays the handler from its first line after
+    /// each wait, failure and takeover. In a replay, a finished step returns its stored result and does not run again.
+    /// </summary>
+    /// <param name="name">
+    /// Identifies the step in a replay, also for a new version of the handler. Each step of a job needs its own name.
+    /// </param>
+    /// <param name="run">
+    /// The work. If it throws, it is retried with backoff. It also runs again if its worker dies before the result is
+    /// stored, so give other systems <see cref="IdempotencyKey"/>.
+    /// </param>
+    /// <param name="undo">
+    /// The compensation. It runs if the job later fails for good, passes its deadline or is cancelled.
+    /// </param>
+    /// <param name="options">
+    /// The attempts and the timeout of the step, and whether the handler may continue after a failure.
+    /// </param>
+    /// <returns>
+    /// The result as it was read back from the store. If the job leaves this worker first, the task never ends, so no
+    /// <c>catch</c> or <c>finally</c> around it runs.
+    /// </returns>
+    /// <remarks>Both functions may return a Task or a ValueTask. Several steps may run in parallel.</remarks>
+    /// <exception cref="StepFailedException">
+    /// The last attempt has failed, and <see cref="StepOptions.MayFail"/> is set.
+    /// </exception>
+    /// <example>
+    /// <code>
+    /// long id = await job.StepAsync("id", ct => store.NextIdAsync("machines", ct));
+    /// string address = await job.StepAsync(
+    ///     "create",
+    ///     ct => cloud.CreateAsync(id, job.IdempotencyKey, ct),
+    ///     undo: (created, ct) => cloud.DeleteAsync(created, ct));
+    /// </code>
+    /// </example>
+    public Task<T> StepAsync<T>(
+        string name,
+        Func<CancellationToken, Task<T>> run,
+        Func<T, CancellationToken, Task>? undo = null,
+        StepOptions? options = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(run);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options?.MaxAttempts ?? 1, 1, nameof(options));
+        JobOptions.CheckTimeout(options?.Timeout);
+        return Add<T>(
+            new(JobStepKind.Step, name)
+            {
+                Options = options ?? new(),
+                Run = async token =>
+                {
+                    T value = await run(token).ConfigureAwait(false);
+                    return () => JobValues.Write(value, Held.Store.JsonOptions);
+                },
+                Undo = undo is null ? null : (value, token) => undo((T)value!, token),
+            }
+        );
+    }
+
+    /// <summary>
+    /// Runs a function without a result as a durable step. When Loom replays the handler, a finished step does not run
+    /// again.
+    /// </summary>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{CancellationToken, Task{T}}, Func{T, CancellationToken, Task}, StepOptions)" path="/param|/remarks|/exception"/>
+    public Task StepAsync(
+        string name,
+        Func<CancellationToken, Task> run,
+        Func<CancellationToken, Task>? undo = null,
+        StepOptions? options = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(run);
+        return StepAsync<NoResult?>(
+            name,
+            async token =>
+            {
+                await run(token).ConfigureAwait(false);
+                return null;
+            },
+            undo is null ? null : (_, token) => undo(token),
+            options
+        );
+    }
+
+    /// <summary>
+    /// Adds your own writes to the transaction that records the end of the current step or undo, so that they are
+    /// applied exactly once. Call it inside the function of that step or undo.
+    /// </summary>
+    /// <param name="build">
+    /// Reads and writes after the step's function has returned. It may be async, and it runs again after a conflict, as
+    /// in <c>CommitAsync</c>. If it throws, the attempt of the step has failed.
+    /// </param>
+    /// <exception cref="InvalidOperationException">The call is not inside a step or an undo.</exception>
+    [OverloadResolutionPriority(1)]
+    public void CommitWithStep(Func<LoomTransaction, Task> build)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        (
+            StepWork.AttemptOf(Run)
+            ?? throw new InvalidOperationException(
+                "CommitWithStep belongs into the function of a step or an undo. Nothing was written. Elsewhere, use CompleteAsync."
+            )
+        ).Add(build);
+    }
+
+    /// <inheritdoc cref="CommitWithStep(Func{LoomTransaction, Task})"/>
+    public void CommitWithStep(Func<LoomTransaction, ValueTask> build)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        CommitWithStep(transaction => build(transaction).AsTask());
+    }
+
+    /// <inheritdoc cref="CommitWithStep(Func{LoomTransaction, Task})"/>
+    public void CommitWithStep(Action<LoomTransaction> build)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        CommitWithStep(transaction =>
+        {
+            build(transaction);
+            return Task.CompletedTask;
+        });
+    }
+
+    /// <summary>
+    /// Waits durably, in place of <c>Task.Delay</c>. A job that only waits is suspended and frees its worker, but keeps
+    /// its place among the jobs of its <see cref="JobOptions.OrderKey"/>.
+    /// </summary>
+    /// <param name="name">Identifies the wait in a replay. Each step and wait of a job needs its own name.</param>
+    /// <param name="delay">
+    /// How long to wait, at most 100 years. It counts from the first run that reached this call. A negative delay ends
+    /// at once.
+    /// </param>
+    public Task SleepAsync(string name, TimeSpan delay)
+    {
+        JobOptions.CheckWait(delay = NotNegative(delay));
+        return Add<NoResult?>(new(JobStepKind.Sleep, name) { Delay = delay });
+    }
+
+    /// <summary>
+    /// Waits durably for a value that is sent with <see cref="JobQueue.SignalAsync"/>. A signal that arrived before the
+    /// wait counts too.
+    /// </summary>
+    /// <param name="name">The name of the signal. Each step and wait of a job needs its own name.</param>
+    /// <param name="timeout">
+    /// How long to wait, from the first run that reached this call: at most 100 years, or
+    /// <see cref="Timeout.InfiniteTimeSpan"/>.
+    /// </param>
+    /// <returns>The value of the signal.</returns>
+    /// <exception cref="StepFailedException">
+    /// No signal arrived in time, and a later one is refused. A handler that continues after the timeout must await
+    /// this task and catch the exception.
+    /// </exception>
+    public Task<T> WaitForSignalAsync<T>(string name, TimeSpan timeout)
+    {
+        JobOptions.CheckWait(
+            timeout = timeout == Timeout.InfiniteTimeSpan ? JobRecord.LongestWait : NotNegative(timeout)
+        );
+        return Add<T>(
+            new(JobStepKind.Signal, name)
+            {
+                Delay = timeout,
+                Options = new() { MayFail = true },
+            }
+        );
+    }
+
+    /// <summary>
+    /// Enqueues a child job once, and waits durably until it is done. Any server may run the child. If this job is
+    /// undone, an open child is cancelled, and the steps of a finished child are undone.
+    /// </summary>
+    /// <param name="name">
+    /// Identifies the child in a replay. The id of the child is this job's id, then <c>/:</c>, then this name.
+    /// </param>
+    /// <param name="payload">The value that the child's handler gets. Its type gives the kind of the child.</param>
+    /// <param name="options">
+    /// As for an enqueue, but without an id. The child keeps the options and dates of the first run that reached this
+    /// call. By default it has this job's priority and attempts, and in the same queue also its concurrency key.
+    /// </param>
+    /// <param name="queue">
+    /// The queue of the child. The default is this job's queue, in which a host accepts only kinds that it handles. The
+    /// workers of both queues need permissions for both, and for the queue of the topmost job.
+    /// </param>
+    /// <param name="mayFail">
+    /// True to get an exception if the child fails. By default this job then fails for good at once.
+    /// </param>
+    /// <returns>
+    /// The value that the child gave to <see cref="SetResult"/>. If it set none, that is null, which a type such as int
+    /// cannot hold.
+    /// </returns>
+    /// <exception cref="StepFailedException">
+    /// The child is dead or cancelled, and <paramref name="mayFail"/> is set.
+    /// </exception>
+    public Task<TResult> CallChildAsync<TJob, TResult>(
+        string name,
+        TJob payload,
+        JobOptions? options = null,
+        string? queue = null,
+        bool mayFail = false
+    )
+    {
+        if (queue is null)
+        {
+            Held.Worker.Queue.RequireKnown(
+                JobKindAttribute.Or<TJob>(options?.Kind),
+                "name the queue in CallChildAsync"
+            );
+        }
+
+        JobKeys.CheckName(queue ??= Held.Keys.Queue, nameof(queue));
+        string id = Id + JobKeys.ChildSeparator + name;
+        JobKeys.CheckId(id, nameof(name));
+        string? orders = Held.Record.OrderKey is { } own
+            ? $"{Held.Record.ParentOrders}\n{Held.Keys.Queue}/{own}"
+            : Held.Record.ParentOrders;
+        if (options?.Id is not null || orders?.Split('\n').Contains($"{queue}/{options?.OrderKey}") == true)
+        {
+            throw new ArgumentException(
+                "A child takes no Id, and not the OrderKey of a job above it, behind which it would wait for ever. Nothing was written.",
+                nameof(options)
+            );
+        }
+
+        JobRecord record = JobKindAttribute.Add<TJob>(options).ToRecord(Held.Store.Time.GetUtcNow(), Held.Record) with
+        {
+            Nonce = BitConverter.ToInt64(StepWork.HashOf(Held, id)),
+            ParentQueue = Held.Keys.Queue,
+            ParentOrders = orders,
+            ParentData = Held.Keys.DataOf(Held.Record).Text(""),
+        };
+        if (record.ConcurrencyKey is null && queue == Held.Keys.Queue)
+        {
+            record = record with
+            {
+                ConcurrencyKey = Held.Record.ConcurrencyKey,
+                ConcurrencyLimit = Held.Record.ConcurrencyLimit,
+            };
+        }
+
+        return Add<TResult>(
+            new(JobStepKind.Child, name)
+            {
+                Options = new() { MayFail = mayFail },
+                Child = (queue, NewJob.Of(id, record, Held.Worker.Queue.ToBytes(payload))),
+            }
+        );
+    }
+
+    /// <summary>
+    /// Enqueues a child job once, and waits durably until it is done. Use this overload if you need no result.
+    /// </summary>
+    /// <inheritdoc cref="CallChildAsync{TJob, TResult}" path="/param|/exception"/>
+    public Task CallChildAsync<TJob>(
+        string name,
+        TJob payload,
+        JobOptions? options = null,
+        string? queue = null,
+        bool mayFail = false
+    ) => CallChildAsync<TJob, NoResult?>(name, payload, options, queue, mayFail);
+
+    /// <summary>A handler computes the time until a date again in each run, also after that date.</summary>
+    private static TimeSpan NotNegative(TimeSpan wait) => wait < TimeSpan.Zero ? TimeSpan.Zero : wait;
+
+    private Task<T> Add<T>(StepCall call)
+    {
+        JobKeys.CheckNewId(call.Name, "name");
+        TaskCompletionSource<T> end = new();
+        call.Read = bytes =>
+            typeof(T) == typeof(NoResult)
+                ? null
+                : JobValues.ReadRequired<T>(
+                    $"The value of the {StepRecord.SubjectOf(call.Kind, call.Name)}",
+                    bytes,
+                    Held.Store.JsonOptions
+                );
+        call.End = (value, failure) =>
+            _ = failure is null ? end.TrySetResult(value is T typed ? typed : default!) : end.TrySetException(failure);
+        Run.Add(call);
+        return end.Task;
+    }
+
+    // Its only value is null.
+    private sealed class NoResult;
+}

@@ -1,0 +1,248 @@
+namespace Loom.Jobs;
+
+// What an operator does to jobs, and to the whole queue.
+public sealed partial class JobQueue
+{
+    /// <summary>
+    /// Runs a waiting, dead or cancelled job as soon as possible. A dead or cancelled job gets all its attempts again,
+    /// and continues after its last finished step.
+    /// </summary>
+    /// <returns>False if the job is unknown, running or done. Nothing has changed then.</returns>
+    /// <remarks>
+    /// A job whose steps were undone starts from the beginning. If an undo has failed, only that undo is repeated.
+    /// Retrying a failed child retries its parent. See <see cref="JobOptions.Deadline"/> for what happens to a
+    /// deadline.
+    /// </remarks>
+    public async Task<bool> RetryAsync(string id, CancellationToken cancellationToken = default)
+    {
+        string? parentQueue = null;
+        bool isChanged = await ChangeAsync(id, Retry, cancellationToken).ConfigureAwait(false);
+        return parentQueue is null
+            ? isChanged
+            : await new JobQueue(run, parentQueue, time)
+                .RetryAsync(JobKeys.ParentOf(id)!, cancellationToken)
+                .ConfigureAwait(false);
+
+        List<Operation>? Retry(StoredJob? job)
+        {
+            parentQueue = job?.Folder == Keys.FailedChild ? job.Record.ParentQueue : null;
+            return job?.Folder == Keys.FailedChild ? null : RetryOf(job);
+        }
+    }
+
+    /// <summary>
+    /// Counts the failed undo (compensation) of a dead job as done, because you have done it by hand. The undos of the
+    /// earlier steps then run.
+    /// </summary>
+    /// <param name="id">The id of the job. For an undo in a child, give the id of the topmost job.</param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    /// <returns>False if the job is unknown, is a child, or has no failed undo. Nothing has changed then.</returns>
+    public Task<bool> SkipUndoAsync(string id, CancellationToken cancellationToken = default) =>
+        ChangeAsync(
+            id,
+            (JobRecord job) =>
+                job is { State: JobState.Dead, EndsAs: not null, ParentData: null, Kind: not null }
+                    ? job.Revived(time.GetUtcNow()) with
+                    {
+                        SkipsUndoBefore = job.Round + 1,
+                    }
+                    : null,
+            cancellationToken
+        );
+
+    /// <summary>
+    /// Cancels a job, so that it is never completed. Its open children are cancelled, and its finished steps are
+    /// undone. A running job has its token cancelled, and counts as running until its handler returns. Use
+    /// <see cref="WaitForCompletionAsync"/> to wait for all that.
+    /// </summary>
+    /// <returns>False if the job is unknown, has ended, or is already being undone. Nothing has changed then.</returns>
+    /// <remarks>
+    /// A store that is full deletes a waiting job without steps instead, so that job cannot be retried.
+    /// </remarks>
+    public async Task<bool> CancelAsync(string id, CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            return await ChangeAsync(id, CancelOf, cancellationToken).ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.NoSpace)
+        {
+            return await ChangeAsync(
+                    id,
+                    job => CancelOf(job) is null ? null : ForgetOf(job) ?? throw refusal,
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Cancels a job as part of a transaction. If the job is unknown or has ended, the transaction commits without a
+    /// cancel.
+    /// </summary>
+    public void Cancel(LoomTransaction transaction, string id)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        JobKeys.CheckId(id, nameof(id));
+        _ = PlanAsync(transaction, id, (job, _) => new(CancelOf(job) ?? []));
+    }
+
+    /// <summary>
+    /// Deletes a job that has ended, with its steps, so that its id is free again. Nothing is undone.
+    /// </summary>
+    /// <returns>False if the job is unknown, waiting or running. Nothing has changed then.</returns>
+    public Task<bool> RemoveAsync(string id, CancellationToken cancellationToken = default) =>
+        ChangeAsync(id, job => job is { Record.IsOpen: false } ? ForgetOf(job) : null, cancellationToken);
+
+    /// <summary>
+    /// Cancels all jobs that matched the filter when the call began. This takes several transactions, so call it again
+    /// after an error.
+    /// </summary>
+    /// <returns>The number of cancelled jobs. After a change of leader, more may have been cancelled.</returns>
+    public Task<long> CancelAllAsync(JobFilter filter, CancellationToken cancellationToken = default) =>
+        ChangeAllAsync(filter, CancelOf, cancellationToken);
+
+    /// <summary>
+    /// Retries all jobs that matched the filter when the call began. This takes several transactions, so call it again
+    /// after an error.
+    /// </summary>
+    /// <returns>The number of retried jobs. After a change of leader, more may have been retried.</returns>
+    /// <exception cref="ArgumentException">The filter has no state.</exception>
+    public Task<long> RetryAllAsync(JobFilter filter, CancellationToken cancellationToken = default) =>
+        ChangeAllAsync(WithState(filter), RetryOf, cancellationToken);
+
+    /// <summary>
+    /// Deletes all jobs that matched the filter when the call began, without undoing anything. This takes several
+    /// transactions, so call it again after an error.
+    /// </summary>
+    /// <returns>The number of deleted jobs. After a change of leader, more may have been deleted.</returns>
+    /// <remarks>
+    /// It leaves waiting children and waiting jobs with finished steps: cancel those. It also leaves dead jobs whose
+    /// steps still need their undo.
+    /// </remarks>
+    /// <exception cref="ArgumentException">The filter has no state, or asks for running jobs.</exception>
+    public Task<long> PurgeAsync(JobFilter filter, CancellationToken cancellationToken = default) =>
+        WithState(filter).State == JobState.Running
+            ? throw new ArgumentOutOfRangeException(
+                nameof(filter),
+                "Running jobs cannot be purged. Nothing was removed. Cancel them first."
+            )
+            : ChangeAllAsync(filter, job => job?.Record.AwaitsUndo == true ? null : ForgetOf(job), cancellationToken);
+
+    /// <summary>
+    /// Pauses the queue on all servers, so that no further handler starts. Running handlers continue, and jobs can
+    /// still be enqueued. Schedules enqueue nothing, and catch up after the pause.
+    /// </summary>
+    public Task PauseAsync(CancellationToken cancellationToken = default) =>
+        ControlAsync(QueueControl.Paused, [], cancellationToken);
+
+    /// <summary>Lets the workers start jobs again after <see cref="PauseAsync"/>.</summary>
+    public Task ResumeAsync(CancellationToken cancellationToken = default) =>
+        ControlAsync(QueueControl.Paused, null, cancellationToken);
+
+    /// <summary>
+    /// Limits how many jobs of this queue run at once, over all servers. Jobs that are already running continue.
+    /// </summary>
+    /// <param name="limit">At least 1, or null to remove the limit. A new queue has no limit.</param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    public Task SetConcurrencyLimitAsync(int? limit, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(limit ?? 1, 1, nameof(limit));
+        return ControlAsync(QueueControl.Limit, limit is { } most ? [most] : null, cancellationToken);
+    }
+
+    /// <summary>
+    /// Limits how often handlers of this queue start, over all servers. A run after a wait or a failure counts too.
+    /// </summary>
+    /// <param name="rate">The limit, or null to remove it. A new queue has no limit.</param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    public Task SetRateLimitAsync(JobRateLimit? rate, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(rate?.Count ?? 1, 1, nameof(rate));
+        JobOptions.CheckTimeout(rate?.Period, nameof(rate));
+        return ControlAsync(
+            QueueControl.Rate,
+            rate is { } most ? [most.Count, most.Period.Ticks] : null,
+            cancellationToken
+        );
+    }
+
+    private static JobFilter WithState(JobFilter filter) =>
+        filter?.State is null
+            ? throw new ArgumentException("The filter needs a state. Nothing was changed.", nameof(filter))
+            : filter;
+
+    private async Task ControlAsync(string name, long[]? numbers, CancellationToken token)
+    {
+        Operation write = numbers is null
+            ? Keys.Control.Delete(name)
+            : Keys.Control.Put(name, QueueControl.ToBytes(numbers));
+        await run(new([], [write], []), token).ConfigureAwait(false);
+    }
+
+    private List<Operation>? RetryOf(StoredJob? job)
+    {
+        if (job?.Record is not { Kind: not null, State: not (JobState.Running or JobState.Done) } record)
+        {
+            return null;
+        }
+
+        (JobRecord next, Operation[] writes) = record.IsOpen
+            ? (record with { DueAt = null, Round = record.Round + 1 }, [])
+            : JobWrites.Revive(Keys, record, time.GetUtcNow());
+        return [.. MoveOf(job, next)!, .. writes];
+    }
+
+    /// <summary>A job that waits to take this one's place goes too. A job that was put aside with its steps is undone now.</summary>
+    private List<Operation>? CancelOf(StoredJob? job)
+    {
+        JobRecord? open = job?.Record switch
+        {
+            { IsOpen: true } record when record.EndsAs is null || !record.Next.IsEmpty => record,
+            { AwaitsUndo: true, EndsAs: null, ParentData: null } aside => aside.Revived(time.GetUtcNow()),
+            _ => null,
+        };
+        return open is null ? null : MoveOf(job!, open.Stopping(JobState.Cancelled) with { Next = default });
+    }
+
+    private List<Operation>? ForgetOf(StoredJob? job) =>
+        job?.Record is { IsOpen: false } or { State: JobState.Waiting, HasSteps: false, ParentData: null }
+            ? JobWrites.Move(Keys, job.Id, job, null, time.GetUtcNow())
+            : null;
+
+    private async Task<long> ChangeAllAsync(
+        JobFilter filter,
+        Func<StoredJob?, List<Operation>?> change,
+        CancellationToken token
+    )
+    {
+        ArgumentNullException.ThrowIfNull(filter);
+        long changed = 0;
+        await foreach (
+            StoredJob[] some in Reads
+                .JobsAsync(filter, newestFirst: false, token)
+                .Chunk(SharedEntries.MostInEntry)
+                .ConfigureAwait(false)
+        )
+        {
+            changed += (await Task.WhenAll(some.Select(OneAsync)).WaitAsync(token).ConfigureAwait(false)).Count(one =>
+                one
+            );
+        }
+
+        return changed;
+
+        // A job that has changed meanwhile may still match.
+        async Task<bool> OneAsync(StoredJob job) =>
+            change(job) is { } writes
+            && (
+                (await Shared.RunAsync(new([job.Unchanged], writes, [])).ConfigureAwait(false)).Succeeded
+                || await ChangeAsync(
+                        job.Id,
+                        now => now?.Record.Nonce == job.Record.Nonce && filter.Matches(now.Record) ? change(now) : null,
+                        token
+                    )
+                    .ConfigureAwait(false)
+            );
+    }
+}

@@ -1,0 +1,238 @@
+using System.Runtime.CompilerServices;
+using Loom.Store.Model;
+
+namespace Loom.Jobs;
+
+// The ways into the queue.
+public sealed partial class JobQueue
+{
+    /// <summary>
+    /// Adds a job to a transaction, so that the job and the data of the transaction appear together or not at all. This
+    /// replaces an outbox.
+    /// </summary>
+    /// <param name="transaction">
+    /// The transaction. The job counts as one of its operations, and nests up to ten more.
+    /// </param>
+    /// <param name="payload">
+    /// The value that the handler gets. Its type gives the kind of the job. It counts towards the size limit of the
+    /// request.
+    /// </param>
+    /// <param name="options">
+    /// The id, start time, attempts and limits of the job. If a job with this id exists, the commit fails with
+    /// JobAlreadyExists, unless <see cref="JobOptions.ReplaceExisting"/> or <see cref="JobOptions.SkipIfExists"/> is
+    /// set.
+    /// </param>
+    /// <returns>The id that the job has once the transaction has committed.</returns>
+    /// <example>
+    /// <code>
+    /// await store.CommitAsync(t =>
+    /// {
+    ///     t.Put("orders/7", order);
+    ///     store.Jobs("mail").Enqueue(t, new Mail(order.Customer));
+    /// });
+    /// </code>
+    /// </example>
+    public string Enqueue<T>(LoomTransaction transaction, T payload, JobOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        transaction.LacksDate |= LacksDateFor(options);
+        NewJob job = Prepare(payload, options);
+        Operation mark = JobWrites.MarkAsEnqueue(Keys, job.Id);
+        if (!job.HasOwnId || options!.SkipIfExists)
+        {
+            Transaction add = job.HasOwnId ? JobWrites.AddIfFree(Keys, job) : new([], [mark, .. AddOf(job, null)], []);
+            transaction.Add(new NestedOperation(add));
+            return job.Id;
+        }
+
+        _ = PlanAsync(transaction, job.Id, (old, _) =>
+            old is null || (options.ReplaceExisting && !old.Record.AwaitsUndo)
+                ? new([mark, .. AddOf(job, old)])
+                : throw JobErrors.AlreadyExists(Name, old)
+        );
+        return job.Id;
+    }
+
+    /// <summary>
+    /// Enqueues one job. If a job with the same <see cref="JobOptions.Id"/> exists, the call changes nothing, so it is
+    /// safe to repeat.
+    /// </summary>
+    /// <param name="payload">The value that the handler gets. Its type gives the kind of the job.</param>
+    /// <param name="options">The id, start time, attempts and limits of the job.</param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    /// <returns>The id of the job, and whether the job was added.</returns>
+    /// <exception cref="LoomException">
+    /// NoSpace: the data has reached four fifths of the quota. Workers still finish jobs.
+    /// </exception>
+    /// <example>
+    /// <code>
+    /// await store.Jobs("mail").EnqueueAsync(
+    ///     new Mail("ann@example.com"),
+    ///     new JobOptions { Id = "reminder/7", RunAt = appointment.AddDays(-1), Deadline = appointment });
+    /// </code>
+    /// </example>
+    public async Task<EnqueueResult> EnqueueAsync<T>(
+        T payload,
+        JobOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        // Wrong arguments are refused before the wait.
+        NewJob job = Prepare(payload, options);
+        if (LacksDateFor(options))
+        {
+            await Store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+            job = Prepare(payload, options);
+        }
+
+        bool wasAdded = options is { ReplaceExisting: true }
+            ? await ChangeAsync(job.Id, old => ReplaceOf(job, old), cancellationToken).ConfigureAwait(false)
+            : await AddAsync(job, cancellationToken).ConfigureAwait(false);
+        return new() { Id = job.Id, WasAdded = wasAdded };
+    }
+
+    /// <summary>Enqueues one job with a new id and the default options.</summary>
+    [OverloadResolutionPriority(-1)]
+    public Task<EnqueueResult> EnqueueAsync<T>(T payload, CancellationToken cancellationToken) =>
+        EnqueueAsync(payload, options: null, cancellationToken);
+
+    /// <summary>
+    /// Enqueues many jobs in one transaction. Jobs whose ids exist already are skipped, and the others are added all
+    /// together or not at all.
+    /// </summary>
+    /// <param name="payloads">One payload for each job. With the default limits, about 5,000 small ones fit.</param>
+    /// <param name="options">
+    /// Returns the options of a job. <see cref="JobOptions.ReplaceExisting"/> is not supported here.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    /// <returns>For each payload in order, the id of its job and whether the job was added.</returns>
+    /// <exception cref="LoomException">
+    /// RequestTooLarge or TooManyOperations: nothing was enqueued. Make several calls.
+    /// </exception>
+    public async Task<IReadOnlyList<EnqueueResult>> EnqueueManyAsync<T>(
+        IEnumerable<T> payloads,
+        Func<T, JobOptions?>? options = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(payloads);
+        (T Payload, JobOptions? Options)[] asked = [.. payloads.Select(one => (one, options?.Invoke(one)))];
+        if (Array.Exists(asked, job => job.Options is { ReplaceExisting: true }))
+        {
+            throw new ArgumentException(
+                "ReplaceExisting needs a read of each job. Nothing was written. Call Enqueue for each in one CommitAsync.",
+                nameof(options)
+            );
+        }
+
+        if (Array.Exists(asked, job => LacksDateFor(job.Options)))
+        {
+            await Store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        NewJob[] all = Array.ConvertAll(asked, job => Prepare(job.Payload, job.Options));
+        try
+        {
+            Transaction whole = SharedEntries.Together(Array.ConvertAll(all, job => JobWrites.AddIfFree(Keys, job)));
+            TransactionResult? result =
+                all.Length == 0 ? null : await run(whole, cancellationToken).ConfigureAwait(false);
+            TransactionResult[] own = result is { Deduplicated: false }
+                ? [.. SharedEntries.Apart(result, all.Length)]
+                : [];
+            List<EnqueueResult> results = [];
+            foreach ((int place, NewJob job) in all.Index())
+            {
+                bool wasAdded = own is []
+                    ? await IsStoredAsync(job, cancellationToken).ConfigureAwait(false)
+                    : own[place].Succeeded;
+                results.Add(new() { Id = job.Id, WasAdded = wasAdded });
+            }
+
+            return results;
+        }
+        catch (LoomException refusal) when (SharedEntries.IsTooLarge(refusal) && all.Length > 1)
+        {
+            throw new LoomException(
+                refusal.Code,
+                $"{all.Length} jobs do not fit into one transaction. None was enqueued. Make several calls, for example with Chunk(1000). The inner exception names the limit.",
+                refusal.Outcome,
+                refusal
+            );
+        }
+    }
+
+    /// <summary>Refuses a kind that the host does not handle in this queue.</summary>
+    /// <param name="kind">The job's.</param>
+    /// <param name="escape">What the caller does for a kind that only other servers handle.</param>
+    internal void RequireKnown(string kind, string escape = "enqueue through new JobQueue(store, queue)")
+    {
+        if (QueuesOfKinds?[kind].FirstOrDefault() is { } other)
+        {
+            throw new ArgumentException(
+                $"This host handles the kind '{kind}' in the queue {other}, and this is the queue {Name}. Nothing was written. "
+                    + $"Use that queue, for example as [FromKeyedServices(\"{other}\")] JobQueue. If other servers handle it in {Name}, {escape}."
+            );
+        }
+
+        if (KnownKinds?.Contains(kind) == false)
+        {
+            throw new ArgumentException(
+                $"This host has no handler in the queue {Name} for the kind '{kind}'. Nothing was written. "
+                    + $"It has: {string.Join(", ", KnownKinds.Order(StringComparer.Ordinal))}. Add one with AddJobHandler. If only other servers have it, {escape}."
+            );
+        }
+    }
+
+    /// <summary>The enqueue as a value.</summary>
+    internal NewJob Prepare<T>(T payload, JobOptions? options)
+    {
+        // First, so that a token in place of the payload gets its own advice.
+        ReadOnlyMemory<byte> bytes = ToBytes(payload);
+        options = JobKindAttribute.Add<T>(options);
+        RequireKnown(options.Kind!);
+        return NewJob.Of(options.Id, options.ToRecord(time.GetUtcNow()), bytes);
+    }
+
+    /// <summary>A store that has not heard its quorum has only the date of this machine (T6). A job without times needs none.</summary>
+    private bool LacksDateFor(JobOptions? options) =>
+        (options?.Delay > TimeSpan.Zero || options?.RunAt is not null || options?.Deadline is not null)
+        && store is not null
+        && !StoreTime.IsAgreed(time);
+
+    private List<Operation> AddOf(NewJob job, StoredJob? old) => JobWrites.Add(Keys, job, old, job.Record.CreatedAt);
+
+    private List<Operation>? ReplaceOf(NewJob job, StoredJob? old) =>
+        old is { Record.AwaitsUndo: true } ? null : [JobWrites.MarkAsEnqueue(Keys, job.Id), .. AddOf(job, old)];
+
+    /// <summary>
+    /// A job with its own id goes alone: the branch of a whole transaction survives a retry, and its results do not (P2). So
+    /// does one with an order, which an entry that is sent later must not pass.
+    /// </summary>
+    private async ValueTask<bool> AddAsync(NewJob job, CancellationToken token)
+    {
+        Transaction add = JobWrites.AddIfFree(Keys, job);
+        if (job.HasOwnId || job.Record.OrderKey is not null || TransactionReads.Current is not null)
+        {
+            return (await run(add, token).ConfigureAwait(false)).Succeeded;
+        }
+
+        token.ThrowIfCancellationRequested();
+        await Shared.RunAsync(add).WaitAsync(token).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>After a response without results. The entry was applied, so a fault of this read must not say otherwise.</summary>
+    private async ValueTask<bool> IsStoredAsync(NewJob job, CancellationToken token)
+    {
+        try
+        {
+            return !job.HasOwnId
+                || (await Reads.JobAsync(job.Id, [], token).ConfigureAwait(false)).Job?.Record.Nonce
+                    == job.Record.Nonce;
+        }
+        catch (LoomException exception)
+        {
+            throw IdempotentRetry.Unknown(exception);
+        }
+    }
+}

@@ -1,0 +1,166 @@
+using System.Text;
+using static Loom.LowLevel.Conditions;
+
+namespace Loom.Jobs;
+
+public sealed partial class JobQueue
+{
+    // A server that is more versions behind puts its schedule back.
+    private const int DefinitionsKept = 100;
+
+    /// <summary>
+    /// Adds or changes a recurring job. Each time that the schedule falls due, one of the queue's workers enqueues one
+    /// job.
+    /// </summary>
+    /// <param name="name">The name of the schedule: 1 to 200 characters, without '/'.</param>
+    /// <param name="cron">
+    /// A cron expression as Cronos reads it: five fields, six with the seconds first, or a macro such as <c>@daily</c>.
+    /// </param>
+    /// <param name="payload">The payload of each job. Its type gives the kind of the jobs.</param>
+    /// <param name="options">
+    /// The time zone (UTC by default), what to do about missed times, and the options of the jobs.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    /// <returns>The schedule as it is stored, with the time of its next job.</returns>
+    /// <remarks>
+    /// The last call wins, so an old server that called this at its start would put its old schedule back. Use
+    /// <c>AddJobSchedule</c> there. A time that is already due is kept when the schedule changes.
+    /// </remarks>
+    /// <exception cref="ArgumentException">
+    /// The expression or the time zone is wrong, the expression never falls due, or it has both a day of the month and
+    /// a day of the week.
+    /// </exception>
+    /// <example>
+    /// <code>
+    /// await store.Jobs("exports").ScheduleAsync(
+    ///     "nightly", "30 2 * * *", new Export("all"), new JobScheduleOptions { TimeZone = "Europe/Berlin" });
+    /// </code>
+    /// </example>
+    public async Task<JobSchedule> ScheduleAsync<T>(
+        string name,
+        string cron,
+        T payload,
+        JobScheduleOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        JobSchedule asked = Timetable.Checked(
+            name,
+            cron,
+            ToBytes(payload),
+            JobScheduleOptions.For<T>(options),
+            time.GetUtcNow()
+        );
+        RequireKnown(asked.Options.Kind!);
+        return (
+            await StoreAsync(
+                    name,
+                    stored => Timetable.Replace(stored, asked, time.GetUtcNow()),
+                    null,
+                    cancellationToken
+                )
+                .ConfigureAwait(false)
+        )!;
+    }
+
+    /// <summary>Stores a definition unless a host has declared it before (J9).</summary>
+    /// <returns>False: it was changed or removed since, and stays so.</returns>
+    internal async ValueTask<bool> DeclareAsync(JobSchedule schedule, CancellationToken token)
+    {
+        JobSchedule asked = Timetable.Checked(
+            schedule.Name,
+            schedule.Cron,
+            schedule.Payload,
+            schedule.Options,
+            time.GetUtcNow()
+        );
+        string hash = Timetable.HashOf(asked);
+        return await StoreAsync(asked.Name, old => Timetable.Replace(old, asked, time.GetUtcNow()), hash, token)
+                .ConfigureAwait(false)
+                is { } stored
+            && Timetable.HashOf(stored) == hash;
+    }
+
+    /// <summary>Pauses or resumes one schedule. The times that pass during the pause get no jobs.</summary>
+    /// <returns>False if the queue has no schedule with this name.</returns>
+    public async Task<bool> SetSchedulePausedAsync(
+        string name,
+        bool isPaused,
+        CancellationToken cancellationToken = default
+    )
+    {
+        JobKeys.CheckName(name, "schedule");
+        JobSchedule? Change(JobSchedule? stored) =>
+            stored is null ? null : Timetable.Paused(stored, isPaused, time.GetUtcNow());
+        return await StoreAsync(name, Change, null, cancellationToken).ConfigureAwait(false) is not null;
+    }
+
+    /// <summary>Removes a schedule. The jobs that it has already enqueued stay.</summary>
+    /// <returns>False if the queue has no schedule with this name.</returns>
+    public async Task<bool> UnscheduleAsync(string name, CancellationToken cancellationToken = default)
+    {
+        JobKeys.CheckName(name, "schedule");
+        Transaction remove = new([Exists(Keys.Schedule[name])], [Keys.Schedule.Delete(name)], []);
+        return (await run(remove, cancellationToken).ConfigureAwait(false)).Succeeded;
+    }
+
+    /// <summary>Returns the recurring jobs of this queue, sorted by name.</summary>
+    public async Task<IReadOnlyList<JobSchedule>> ListSchedulesAsync(CancellationToken cancellationToken = default) =>
+        await Reads
+            .PairsAsync(Keys.Schedule.All, cancellationToken)
+            .Select(pair => Timetable.Read(Keys.Schedule.IdOf(pair.Key), pair.Value))
+            .OfType<JobSchedule>()
+            .ToListAsync(cancellationToken)
+            .ConfigureAwait(false);
+
+    /// <summary>The write that enqueues a job of a schedule now. Null: there is no such schedule.</summary>
+    internal async ValueTask<Transaction?> PrepareTriggerAsync(string name, CancellationToken token)
+    {
+        TransactionResult read = await run(new([], [Keys.Schedule.Get(name)], []), token).ConfigureAwait(false);
+        return JobReads.PairOf(read.Results[0]) is { } pair && Timetable.Read(name, pair.Value) is { } schedule
+            ? Timetable.Trigger(Keys, schedule, pair.ModRevision.Number, time.GetUtcNow())
+            : null;
+    }
+
+    /// <summary>Returns the schedule as it is stored afterwards. With the hash of a declaration, it stores that only once.</summary>
+    private async ValueTask<JobSchedule?> StoreAsync(
+        string name,
+        Func<JobSchedule?, JobSchedule?> change,
+        string? hash,
+        CancellationToken token
+    )
+    {
+        for (int tries = 0; tries < MaxTries; tries++)
+        {
+            TransactionResult read = await run(new([], [Keys.Schedule.Get(name), Keys.Declared.Get(name)], []), token)
+                .ConfigureAwait(false);
+            (KeyValue? pair, KeyValue? declared) = (JobReads.PairOf(read.Results[0]), JobReads.PairOf(read.Results[1]));
+            JobSchedule? stored = pair is null ? null : Timetable.Read(name, pair.Value);
+
+            // Only after the read does a store that has just opened know the date of the cluster (T6).
+            JobSchedule? wanted = change(stored);
+            string[] earlier = declared is null ? [] : Encoding.ASCII.GetString(declared.Value.Span).Split(' ');
+            if (wanted is null || (hash is null ? wanted == stored : earlier.Contains(hash)))
+            {
+                return stored;
+            }
+
+            byte[] all = Encoding.ASCII.GetBytes(string.Join(' ', earlier.Append(hash).TakeLast(DefinitionsKept)));
+            Operation put = Keys.Schedule.Put(name, Timetable.ToBytes(wanted));
+            Transaction write = new(
+                [
+                    ModRevision(Keys.Schedule[name]) == (pair?.ModRevision ?? default),
+                    ModRevision(Keys.Declared[name]) == (declared?.ModRevision ?? default),
+                ],
+                hash is null ? [put] : [put, Keys.Declared.Put(name, all)],
+                []
+            );
+            if ((await run(write, token).ConfigureAwait(false)).Succeeded)
+            {
+                return wanted;
+            }
+        }
+
+        throw JobErrors.KeepsChanging($"The schedule {name}", MaxTries);
+    }
+}

@@ -1,0 +1,11 @@
+namespace Loom.Jobs;
+
+/// <summary>
+/// The faults that a test asks of the workers. The clock of Loom.Testing implements this interface, because the clock is
+/// all that a worker knows of a test.
+/// </summary>
+internal interface IWorkerFaults
+{
+    /// <summary>Whether a worker drops a job after each step that it has recorded, as if the worker had died.</summary>
+    bool KillsAfterEachStep { get; }
+}

@@ -1,0 +1,28 @@
+namespace Loom.Jobs;
+
+/// <summary>Faults of jobs: code, cause, outcome, fix, in that order.</summary>
+internal static class JobErrors
+{
+    public static LoomException AlreadyExists(string queue, StoredJob job) =>
+        new(
+            LoomErrorCode.JobAlreadyExists,
+            $"The queue {queue} has a job {job.Id}, whose state is {job.State}. Nothing of this transaction was applied. "
+                + (
+                    job.Record.AwaitsUndo
+                        ? "Its steps are not undone. Retry or remove that job first."
+                        : "Use another id, or set JobOptions.ReplaceExisting or JobOptions.SkipIfExists."
+                )
+        );
+
+    public static LoomException SignalRefused(string queue, string id, string name, string why) =>
+        new(
+            LoomErrorCode.SignalRefused,
+            $"The job {id} in {queue} does not take the signal '{name}'. {why}. Nothing was applied."
+        );
+
+    public static LoomException KeepsChanging(string what, int tries) =>
+        new(
+            LoomErrorCode.Overloaded,
+            $"{what} changed {tries} times between a read and the write. Outcome of this write: not applied. Try again."
+        );
+}

@@ -1,0 +1,259 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Unicode;
+
+namespace Loom.Jobs;
+
+/// <summary>Reads jobs and schedules with transactions alone, so that a client without a replica can do it too.</summary>
+internal sealed class JobReads(TransactionRunner run, JobKeys keys)
+{
+    private const int PageSize = 500;
+    private const int PageBytes = 16 << 20;
+
+    public static TransactionRunner RunnerOf(ILoomStore store, ReadConsistency? consistency) =>
+        (transaction, token) => store.TransactAsync(transaction, consistency, token);
+
+    public static KeyValue? PairOf(OperationResult result) =>
+        result is RangeResult { KeyValues: [KeyValue pair] } ? pair : null;
+
+    /// <summary>The least key after this one.</summary>
+    public static byte[] After(ReadOnlyMemory<byte> key) => [.. key.Span, 0];
+
+    /// <summary>Reads one key of each queue, and jumps over the others.</summary>
+    public static async Task<IReadOnlyList<string>> QueuesAsync(TransactionRunner run, CancellationToken token)
+    {
+        List<string> names = [];
+        KeyRange rest = KeyRange.Prefix(JobKeys.Root);
+        while (
+            (
+                await RangeAsync(run, new RangeQuery(rest) { Limit = 1, KeysOnly = true }, token).ConfigureAwait(false)
+            ).KeyValues
+                is [KeyValue first]
+        )
+        {
+            rest = rest with { Start = PassQueue(first.Key, names) };
+        }
+
+        return names;
+    }
+
+    /// <summary>Adds the queue of a key to the names, and returns where the next queue may begin.</summary>
+    /// <remarks>Any client may have written the key, so it may belong to no queue.</remarks>
+    public static ReadOnlyMemory<byte> PassQueue(ReadOnlyMemory<byte> key, List<string> names)
+    {
+        int root = JobKeys.Root.Length;
+        int length = key.Span[root..].IndexOf((byte)'/');
+        if (length < 0)
+        {
+            return After(key);
+        }
+
+        ReadOnlySpan<byte> name = key.Span.Slice(root, length);
+        if (Utf8.IsValid(name) && Encoding.UTF8.GetString(name) is var text && JobKeys.IsName(text))
+        {
+            names.Add(text);
+        }
+
+        return KeyRange.Prefix(key[..(root + length + 1)]).End;
+    }
+
+    public static RangeOperation Count(KeyRange range) => new(new RangeQuery(range) { CountOnly = true });
+
+    /// <summary>The job, and after it the results of <paramref name="more"/>, all at one revision.</summary>
+    public async ValueTask<(StoredJob? Job, OperationResult[] More, Revision Revision)> JobAsync(
+        string id,
+        Operation[] more,
+        CancellationToken token
+    )
+    {
+        RangeOperation[] own = Array.ConvertAll(keys.FoldersOf(id), folder => folder.Get(id));
+        TransactionResult read;
+        try
+        {
+            read = await run(new([], [.. own, .. more], []), token).ConfigureAwait(false);
+        }
+        catch (LoomException lost) when (lost.Code == LoomErrorCode.Corruption)
+        {
+            own = Array.ConvertAll(own, one => new RangeOperation(one.Query with { KeysOnly = true }));
+            read = await run(new([], [.. own, .. more], []), token).ConfigureAwait(false);
+        }
+
+        return (StoredJob.Of(keys, id, read.Results.Select(PairOf)), [.. read.Results.Skip(own.Length)], read.Revision);
+    }
+
+    /// <summary>Adds the entries of a job's journal that are newer than those known.</summary>
+    public async ValueTask StepsAsync(JobRecord job, StepEntries entries, CancellationToken token)
+    {
+        JobKeys.Family steps = keys.StepsOf(job);
+        RangeQuery newer = new(steps.All) { MinModRevision = new(entries.Revision == 0 ? 0 : entries.Revision + 1) };
+        (List<KeyValue> pairs, long revision) = ([], 0);
+        await foreach (RangeResult page in PagesAsync(newer, token).ConfigureAwait(false))
+        {
+            revision = revision == 0 ? page.Revision.Number : revision;
+            pairs.AddRange(page.KeyValues);
+        }
+
+        entries.Add(steps, pairs, revision);
+    }
+
+    /// <summary>The jobs that match, all at one revision.</summary>
+    /// <param name="filter">Which jobs.</param>
+    /// <param name="newestFirst">By their last change. False: by state and id, which costs less.</param>
+    /// <param name="token">Stops the reading.</param>
+    public async IAsyncEnumerable<StoredJob> JobsAsync(
+        JobFilter filter,
+        bool newestFirst,
+        [EnumeratorCancellation] CancellationToken token
+    )
+    {
+        JobKeys.Family[] folders = keys.FoldersOf(filter.State);
+        KeyRange[] ranges = Array.ConvertAll(folders, folder => KeyRange.Prefix(folder[filter.IdPrefix ?? ""]));
+        RangeQuery any = new(ranges[0])
+        {
+            Limit = 1,
+            KeysOnly = true,
+            SkipsCount = true,
+        };
+        Revision revision = (await RangeAsync(run, any, token, ranges).ConfigureAwait(false)).Revision;
+
+        // An enumerator that is left behind holds nothing.
+        PriorityQueue<(JobKeys.Family Folder, IAsyncEnumerator<KeyValue> Pairs), long> heads = new();
+        foreach ((JobKeys.Family folder, KeyRange range) in folders.Zip(ranges))
+        {
+            RangeQuery query = new(range) { Revision = revision };
+
+            // A commit protects only reads in the order of the keys.
+            IAsyncEnumerable<KeyValue> pairs =
+                !newestFirst ? PairsAsync(query, token)
+                : TransactionReads.Current is null ? NewestAsync(query, token)
+                : PairsAsync(query, token).OrderByDescending(pair => pair.ModRevision.Number);
+            await AdvanceAsync(folder, pairs.GetAsyncEnumerator(token)).ConfigureAwait(false);
+        }
+
+        while (heads.TryDequeue(out (JobKeys.Family Folder, IAsyncEnumerator<KeyValue> Pairs) head, out _))
+        {
+            if (
+                head.Folder.IdOf(head.Pairs.Current.Key) is { } id
+                && StoredJob.Of(keys, head.Folder, id, head.Pairs.Current) is var job
+                && filter.Matches(job.Record)
+            )
+            {
+                yield return job;
+            }
+
+            await AdvanceAsync(head.Folder, head.Pairs).ConfigureAwait(false);
+        }
+
+        async ValueTask AdvanceAsync(JobKeys.Family folder, IAsyncEnumerator<KeyValue> pairs)
+        {
+            if (await pairs.MoveNextAsync().ConfigureAwait(false))
+            {
+                heads.Enqueue((folder, pairs), -pairs.Current.ModRevision.Number);
+            }
+        }
+    }
+
+    public IAsyncEnumerable<KeyValue> PairsAsync(RangeQuery query, CancellationToken token) =>
+        PagesAsync(query, token).SelectMany(page => page.KeyValues);
+
+    /// <summary>A range in pages, all at the query's revision or at that of the first page. There is at least one.</summary>
+    /// <param name="query">In the order of the keys.</param>
+    /// <param name="token">Stops the reading.</param>
+    /// <param name="later">Other keys that the caller reads at the revision of the first page.</param>
+    public async IAsyncEnumerable<RangeResult> PagesAsync(
+        RangeQuery query,
+        [EnumeratorCancellation] CancellationToken token,
+        params KeyRange[] later
+    )
+    {
+        while (true)
+        {
+            RangeResult page = await PageAsync(query with { Limit = PageSize, SkipsCount = true }, later, token)
+                .ConfigureAwait(false);
+            yield return page;
+            if (!page.HasMore || page.KeyValues.Count == 0)
+            {
+                yield break;
+            }
+
+            later = [];
+            query = query with
+            {
+                Range = query.Range with { Start = After(page.KeyValues[^1].Key) },
+                Revision = query.Revision.Number == 0 ? page.Revision : query.Revision,
+            };
+        }
+    }
+
+    public static async ValueTask<RangeResult> RangeAsync(
+        TransactionRunner run,
+        RangeQuery query,
+        CancellationToken token,
+        params KeyRange[] later
+    )
+    {
+        // The second branch never runs. But a read by a lease also waits for the writes to its keys (G7).
+        Operation[] awaited = [.. later.Select(Count)];
+        Transaction whole = new([], [new RangeOperation(query)], awaited)
+        {
+            MaxBytes = query.Limit > 1 ? PageBytes : 0,
+        };
+        TransactionResult read = await run(whole, token).ConfigureAwait(false);
+        return (RangeResult)read.Results[0] with { Revision = read.Revision };
+    }
+
+    /// <summary>The store sorts all keys of the range for each page, so the pages grow.</summary>
+    private async IAsyncEnumerable<KeyValue> NewestAsync(
+        RangeQuery query,
+        [EnumeratorCancellation] CancellationToken token
+    )
+    {
+        RangeQuery sorted = query with { SortTarget = SortTarget.Mod, SortOrder = SortOrder.Descend, Limit = 128 };
+        while (true)
+        {
+            RangeResult page = await PageAsync(sorted, [], token).ConfigureAwait(false);
+
+            // The page may have only a part of its last revision.
+            Revision cut = page.HasMore ? page.KeyValues[^1].ModRevision : default;
+            foreach (KeyValue pair in page.KeyValues.TakeWhile(pair => pair.ModRevision != cut))
+            {
+                yield return pair;
+            }
+
+            if (!page.HasMore)
+            {
+                yield break;
+            }
+
+            RangeQuery rest = query with { MinModRevision = cut, MaxModRevision = cut };
+            await foreach (KeyValue pair in PairsAsync(rest, token).ConfigureAwait(false))
+            {
+                yield return pair;
+            }
+
+            sorted = sorted with { MaxModRevision = new(cut.Number - 1), Limit = Math.Min(sorted.Limit * 4, 32_768) };
+        }
+    }
+
+    /// <summary>A page of large values shrinks. A value that is lost (S9) comes empty, so that it stops no other job.</summary>
+    private async ValueTask<RangeResult> PageAsync(RangeQuery query, KeyRange[] later, CancellationToken token)
+    {
+        while (true)
+        {
+            try
+            {
+                return await RangeAsync(run, query, token, later).ConfigureAwait(false);
+            }
+            catch (LoomException refusal)
+                when (!query.KeysOnly
+                    && (
+                        refusal.Code == LoomErrorCode.Corruption
+                        || (query.Limit > 1 && SharedEntries.IsTooLarge(refusal))
+                    )
+                )
+            {
+                query = query.Limit > 1 ? query with { Limit = query.Limit / 2 } : query with { KeysOnly = true };
+            }
+        }
+    }
+}

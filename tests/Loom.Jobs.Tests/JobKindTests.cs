@@ -1,0 +1,290 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Serialization;
+using Loom.Store.Tests;
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using NUnit.Framework;
+using static Loom.TestSupport.JobTesting;
+
+namespace Loom.Jobs.Tests;
+
+/// <summary>Hosts of two versions of an application: their handlers, middleware and schedules.</summary>
+internal sealed partial class JobKindTests
+{
+    private ConcurrentQueue<string> calls = [];
+
+    [SetUp]
+    public void Clear() => calls = [];
+
+    [Test]
+    public async Task A_job_reaches_the_handler_of_its_kind_and_waits_for_a_host_that_has_one()
+    {
+        await using LoomTestStore test = new();
+        using IHost old = await StartAsync(test, loom => loom.AddJobHandler<Creator>());
+        JobQueue anyKind = new(test.Store, "default");
+        await old.Services.GetRequiredService<JobQueue>().EnqueueAsync(new CreateVm("a"));
+        string id = (await anyKind.EnqueueAsync(new DeleteVm("b"))).Id;
+        await test.RunJobsAsync();
+        Assert.That(calls, Is.EqualTo((string[])["create a"]));
+        Assert.That(
+            await anyKind.InfoAsync(id),
+            Has.Property("Attempts").Zero.And.Property("Kind").EqualTo("vm.delete")
+        );
+
+        using IHost next = await StartAsync(test, loom => loom.AddJobHandler<Both>());
+        await test.RunJobsAsync();
+        Assert.That(calls, Is.EquivalentTo((string[])["create a", "delete b"]));
+        await Task.WhenAll(old.StopAsync(), next.StopAsync());
+    }
+
+    [Test]
+    public async Task One_line_gives_queues_to_a_host_that_only_enqueues([Values] bool hasTheLine)
+    {
+        await using LoomTestStore test = new();
+        using IHost host = await StartAsync(test, loom =>
+        {
+            if (hasTheLine)
+            {
+                loom.AddJobs();
+            }
+        });
+
+        Assert.That(host.Services.GetService<JobQueue>()?.Name, Is.EqualTo(hasTheLine ? "default" : null));
+        Assert.That(host.Services.GetKeyedService<JobQueue>("vms")?.Name, Is.EqualTo(hasTheLine ? "vms" : null));
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task An_injected_queue_refuses_a_kind_that_its_host_does_not_know()
+    {
+        await using LoomTestStore test = new();
+        using IHost host = await StartAsync(test, loom => loom.AddJobHandler<Creator>("vms"));
+        JobQueue vms = host.Services.GetRequiredKeyedService<JobQueue>("vms");
+
+        Assert.That(
+            () => vms.EnqueueAsync(new DeleteVm("a")),
+            Throws.ArgumentException.With.Message.Contain("no handler in the queue vms for the kind 'vm.delete'")
+        );
+        Assert.That(() => vms.EnqueueManyAsync([new DeleteVm("a")]), Throws.ArgumentException);
+        Assert.That(Keys(test.Store), Is.Empty);
+
+        // A host that only produces knows no kinds.
+        await host.Services.GetRequiredKeyedService<JobQueue>("other").EnqueueAsync(new DeleteVm("a"));
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task An_injected_queue_refuses_a_kind_that_its_host_handles_in_another_queue()
+    {
+        await using LoomTestStore test = new();
+        using IHost host = await StartAsync(test, loom =>
+            loom.AddJobHandler<Creator>("vms").AddJobHandler<Both>("all")
+        );
+
+        Assert.That(
+            () => host.Services.GetRequiredService<JobQueue>().EnqueueAsync(new CreateVm("a")),
+            Throws.ArgumentException.With.Message.Contain("[FromKeyedServices(\"vms\")]")
+        );
+        Assert.That(Keys(test.Store), Is.Empty);
+
+        await host.Services.GetRequiredKeyedService<JobQueue>("all").EnqueueAsync(new CreateVm("a"));
+        await host.StopAsync();
+    }
+
+    [TestCase("vms", "no handler in the queue vms for the kind 'vm.delete'")]
+    [TestCase("default", "handles the kind 'vm.delete' in the queue cleanup")]
+    public async Task A_host_does_not_start_with_a_schedule_whose_kind_it_would_refuse(string queue, string why)
+    {
+        await using LoomTestStore test = new();
+        Assert.That(
+            () =>
+                StartAsync(test, loom =>
+                    loom.AddJobSchedule(queue, "s", "@daily", new DeleteVm("a"))
+                        .AddJobHandler<Creator>("vms")
+                        .AddJobHandler<Both>("cleanup")
+                ),
+            Throws
+                .ArgumentException.With.Message.Contain(why)
+                .And.Message.Contain("add the schedule s on those servers")
+        );
+        Assert.That(Keys(test.Store), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_handler_calls_a_child_of_an_unknown_kind_only_if_it_names_the_queue()
+    {
+        await using LoomTestStore test = new();
+        using IHost host = await StartAsync(test, loom => loom.AddJobHandler<Planner>());
+        JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
+        await jobs.EnqueueAsync(new CreateVm("checked"), new() { Id = "a", MaxAttempts = 1 });
+        await jobs.EnqueueAsync(new CreateVm("any"), new() { Id = "b" });
+        await test.RunJobsAsync();
+
+        Assert.That(
+            (await jobs.InfoAsync("a")).Error,
+            Does.Contain("for the kind 'vm.delete'").And.Contain("name the queue in CallChildAsync")
+        );
+        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["b", "b/:delete"]));
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task A_schedule_writes_its_payload_with_the_JSON_options_of_its_store()
+    {
+        await using LoomTestStore test = new(new LoomOptions { JsonOptions = Json.Default.Options });
+        using IHost host = await StartAsync(test, loom =>
+            loom.AddJobSchedule("q", "host", "@daily", new CreateVm("a"))
+                .Services.Configure<LoomOptions>(options => options.JsonOptions = Json.Default.Options)
+        );
+        JobQueue jobs = new(test.Store, "q");
+        await jobs.ScheduleAsync("call", "@daily", new CreateVm("a"));
+        await Wait.UntilAsync(async () => (await jobs.ListSchedulesAsync()).Count == 2, "both are stored");
+        Assert.That(
+            (await jobs.ListSchedulesAsync()).Select(one => (one.Options.Kind, S(one.Payload))),
+            Has.All.EqualTo(("vm.create", """{"NAME":"a"}"""))
+        );
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task A_payload_is_not_read_as_another_kind()
+    {
+        await using RunningQueue queue = new();
+        await using ManualWorker worker = queue.Jobs.OpenManualWorker();
+        await queue.Jobs.EnqueueAsync(new CreateVm("a"));
+        JobContext job = await worker.NextAsync();
+        Assert.That(
+            job.GetPayload<DeleteVm>,
+            Throws.InstanceOf<LoomException>().With.Message.Contain("is of the kind 'vm.create'")
+        );
+    }
+
+    [Test]
+    public void Two_handlers_for_one_kind_are_refused() =>
+        Assert.That(
+            () => new ServiceCollection().AddLoom().AddJobHandler<Creator>().AddJobHandler<Both>(),
+            Throws.InvalidOperationException.With.Message.Contain("the kind 'vm.create' already")
+        );
+
+    [Test]
+    public async Task Middleware_runs_around_the_handler_and_hears_of_a_death()
+    {
+        await using LoomTestStore test = new();
+        using IHost host = await StartAsync(test, loom =>
+            loom.AddJobHandler<Creator>().AddJobMiddleware<Outer>().AddJobMiddleware<Failing>()
+        );
+        await host
+            .Services.GetRequiredService<JobQueue>()
+            .EnqueueAsync(new CreateVm("a"), new() { Id = "j", MaxAttempts = 1 });
+        await test.RunJobsAsync();
+        Assert.That(calls, Is.EqualTo((string[])["before", "create a", "after", "dead j"]));
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task An_old_server_that_restarts_does_not_put_its_schedule_back()
+    {
+        await using RunningQueue queue = new();
+        using RecordedLog log = new(LogLevel.Warning);
+        await RestartAsync("@daily", 0, expected: "@daily");
+        await RestartAsync("@hourly", 0, expected: "@hourly");
+        await RestartAsync("@daily", 0, expected: "@hourly");
+        await RestartAsync("@daily", 1, expected: "@daily");
+        await queue.Jobs.UnscheduleAsync("s");
+        await RestartAsync("@daily", 1, expected: null);
+        Assert.That(log.Lines, Has.Exactly(2).Items.And.All.Contain("raise JobScheduleOptions.Version"));
+
+        async Task RestartAsync(string cron, int version, string? expected)
+        {
+            using IHost host = await StartAsync(queue.Test, loom =>
+                loom.AddJobSchedule("q", "s", cron, new CreateVm("a"), new() { Version = version })
+                    .Services.AddSingleton<ILoggerFactory>(log)
+            );
+            await Task.WhenAll(
+                host.Services.GetServices<IHostedService>().OfType<JobScheduleService>().Select(one => one.Declared)
+            );
+            Assert.That((await queue.Jobs.ListSchedulesAsync()).SingleOrDefault()?.Cron, Is.EqualTo(expected));
+            await host.StopAsync();
+        }
+    }
+
+    private async Task<IHost> StartAsync(LoomTestStore test, Action<LoomBuilder> add)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        add(builder.Services.AddLoom());
+        builder.Services.AddSingleton(calls).UseLoomTestStore(test);
+        IHost host = builder.Build();
+        await host.StartAsync();
+        return host;
+    }
+
+    private static Task Note(ConcurrentQueue<string> calls, string call)
+    {
+        calls.Enqueue(call);
+        return Task.CompletedTask;
+    }
+
+    [JobKind("vm.create")]
+    private sealed record CreateVm(string Name);
+
+    [JobKind("vm.delete")]
+    private sealed record DeleteVm(string Name);
+
+    private class Creator(ConcurrentQueue<string> calls) : IJobHandler<CreateVm>
+    {
+        protected ConcurrentQueue<string> Calls => calls;
+
+        public Task RunAsync(CreateVm payload, JobContext job, CancellationToken cancellationToken) =>
+            Note(calls, $"create {payload.Name}");
+    }
+
+    private sealed class Both(ConcurrentQueue<string> calls) : Creator(calls), IJobHandler<DeleteVm>
+    {
+        public Task RunAsync(DeleteVm payload, JobContext job, CancellationToken cancellationToken) =>
+            Note(Calls, $"delete {payload.Name}");
+    }
+
+    [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseUpper)]
+    [JsonSerializable(typeof(CreateVm))]
+    private sealed partial class Json : JsonSerializerContext;
+
+    private sealed class Planner : IJobHandler<CreateVm>
+    {
+        public Task RunAsync(CreateVm payload, JobContext job, CancellationToken cancellationToken) =>
+            job.CallChildAsync(
+                "delete",
+                new DeleteVm(payload.Name),
+                queue: payload.Name == "any" ? job.Info.Queue : null
+            );
+    }
+
+    private sealed class Outer(ConcurrentQueue<string> calls) : IJobMiddleware
+    {
+        public async Task RunAsync(JobContext job, Func<Task> handler, CancellationToken cancellationToken)
+        {
+            calls.Enqueue("before");
+            try
+            {
+                await handler();
+            }
+            finally
+            {
+                calls.Enqueue("after");
+            }
+        }
+
+        public Task OnDeadAsync(JobInfo job, CancellationToken cancellationToken) => Note(calls, $"dead {job.Id}");
+    }
+
+    private sealed class Failing : IJobMiddleware
+    {
+        public async Task RunAsync(JobContext job, Func<Task> handler, CancellationToken cancellationToken)
+        {
+            await handler();
+            throw new IOException();
+        }
+    }
+}

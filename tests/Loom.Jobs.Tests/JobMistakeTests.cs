@@ -1,0 +1,140 @@
+using Loom.Testing;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.TestSupport.JobTesting;
+
+namespace Loom.Jobs.Tests;
+
+/// <summary>Calls that compile, and must not do something else in silence.</summary>
+internal sealed class JobMistakeTests
+{
+    private static readonly Mail ToAnn = new("ann@example.com");
+
+    [Test]
+    public async Task A_child_with_options_keeps_those_of_its_parent_that_it_does_not_set()
+    {
+        await using RunningQueue queue = new RunningQueue().Start();
+        queue.Handler = (job, _) =>
+            job.Id != "p"
+                ? Task.CompletedTask
+                : Task.WhenAll(
+                    job.CallChildAsync("a", ToAnn, new() { ConcurrencyKey = "ann" }),
+                    job.CallChildAsync("b", ToAnn, new() { MaxAttempts = 30, Priority = 0 })
+                );
+        await queue.Jobs.EnqueueAsync(
+            ToAnn,
+            new()
+            {
+                Id = "p",
+                MaxAttempts = 2,
+                Priority = 5,
+            }
+        );
+        await queue.Test.RunJobsAsync();
+
+        JobInfo[] children = [await queue.Jobs.InfoAsync("p/:a"), await queue.Jobs.InfoAsync("p/:b")];
+        Assert.That(
+            children.Select(child => (child.MaxAttempts, child.Priority)),
+            Is.EqualTo(((int, int)[])[(2, 5), (30, 0)])
+        );
+    }
+
+    [Test]
+    public async Task Text_bytes_and_a_pair_with_options_are_refused_without_a_kind()
+    {
+        await using LoomTestStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        Func<Task>[] calls =
+        [
+            async () => await jobs.EnqueueAsync("text"),
+            async () => await jobs.EnqueueAsync(B("bytes")),
+            async () => await jobs.ScheduleAsync("s", "@daily", 1),
+            async () => await jobs.EnqueueManyAsync([(ToAnn, new JobOptions { Id = "a" })]),
+        ];
+
+        foreach (Func<Task> call in calls)
+        {
+            Assert.That(() => call(), Throws.ArgumentException.With.Message.Contain("A job needs a kind"));
+        }
+
+        Assert.That(Keys(test.Store), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_dead_job_has_a_payload_and_no_result_and_a_done_one_has_no_payload()
+    {
+        await using LoomTestStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        await jobs.EnqueueAsync(ToAnn, new() { Id = "j" });
+        await (await worker.NextAsync()).FailAsync("no mailbox", retry: false);
+
+        JobDetails dead = (await jobs.WaitForCompletionAsync("j"))!;
+        Assert.That(dead.GetPayload<Mail>(), Is.EqualTo(ToAnn));
+        Assert.That(
+            dead.GetPayload<Call>,
+            Throws.InstanceOf<LoomException>().With.Message.Contain("of the kind 'Mail'")
+        );
+        Assert.That(() => dead.GetResult<int>(), Throws.InvalidOperationException.With.Message.Contain("no mailbox"));
+
+        await jobs.RetryAsync("j");
+        await (await worker.NextAsync()).CompleteAsync();
+        JobDetails done = (await jobs.WaitForCompletionAsync("j"))!;
+        Assert.That(done.GetResult<int?>(), Is.Null);
+        Assert.That(done.GetPayload<Mail>, Throws.InvalidOperationException);
+    }
+
+    [TestCase("0 9 1-7 * 1")]
+    [TestCase("0 0 9 13 * FRI")]
+    public void A_day_of_the_month_with_a_day_of_the_week_is_refused(string cron) =>
+        Assert.That(
+            () => Timetable.Checked("s", cron, default, new() { Kind = "k" }, DateTimeOffset.UnixEpoch),
+            Throws.ArgumentException.With.Message.Contain("both or either")
+        );
+
+    [TestCase("0 9 * * MON#1", 5)]
+    [TestCase("0 0 9 ? 1 TUE", 6)]
+    [TestCase("0 9 7 1 *", 7)]
+    public void One_kind_of_day_is_taken(string cron, int day) =>
+        Assert.That(
+            Timetable.Checked("s", cron, default, new() { Kind = "k" }, DateTimeOffset.UnixEpoch).NextRunAt,
+            Is.EqualTo(new DateTimeOffset(1970, 1, day, 9, 0, 0, TimeSpan.Zero))
+        );
+
+    [Test]
+    public void A_stored_schedule_with_both_days_goes_on()
+    {
+        JobSchedule stored = new()
+        {
+            Name = "s",
+            Cron = "0 9 1-7 * 1",
+            NextRunAt = DateTimeOffset.UnixEpoch,
+            Options = new() { Kind = "k" },
+        };
+        Transaction fire = Timetable.Fire(new JobKeys("q"), stored, 1, stored.NextRunAt);
+        Assert.That(Timetable.Read("s", ((PutOperation)fire.Success[0]).Value)!.NextRunAt.Day, Is.EqualTo(5));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task As_many_jobs_fit_as_the_pages_say_and_more_jobs_are_refused_with_advice()
+    {
+        await using LoomTestStore test = new();
+        JobQueue jobs = new(test.Store, "exports");
+        foreach (int count in (int[])[9000, 20_000])
+        {
+            Assert.That(
+                () => jobs.EnqueueManyAsync(Enumerable.Repeat(ToAnn, count)),
+                Throws.TypeOf<LoomException>().With.Message.Contain("Make several calls")
+            );
+        }
+
+        await jobs.EnqueueManyAsync(Enumerable.Repeat(ToAnn, 5000));
+        Assert.That((await jobs.GetStatusAsync()).Waiting, Is.EqualTo(5000));
+    }
+
+    [JobKind("Mail")]
+    private sealed record Mail(string To);
+
+    private sealed record Call(string To);
+}

@@ -1,0 +1,170 @@
+using Loom.Raft;
+using Loom.Testing;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.TestSupport.JobTesting;
+
+namespace Loom.Jobs.Tests;
+
+/// <summary>A full store empties by itself. The clock stands still, so no history is old enough to be dropped for its age.</summary>
+internal sealed class JobQuotaTests
+{
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_backlog_at_the_quota_drains([Values(200, 4000)] int payloadBytes)
+    {
+        await using LoomTestStore test = new(new LoomOptions { QuotaBytes = 300_000 });
+        JobQueue jobs = new(test.Store, "q");
+        JobQueue next = new(test.Store, "next");
+        int count = await FillAsync(async i =>
+            await jobs.EnqueuePlainAsync(new byte[payloadBytes], new() { Id = $"{i}" })
+        );
+
+        Assert.That(await jobs.CancelAsync("1"));
+        await test.Store.PutAsync("other data", 1);
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        for (int done = 1; done < count; done++)
+        {
+            JobContext job = await worker.NextAsync();
+            await (done == 1 ? job.CompleteAsync(t => next.Enqueue(t, job.Payload, Plain)) : job.CompleteAsync());
+        }
+
+        Assert.That(await jobs.IdsAsync(JobState.Done), Has.Length.EqualTo(count - 1));
+        await jobs.EnqueuePlainAsync(new byte[payloadBytes]);
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_backlog_of_parked_jobs_at_the_quota_drains_with_their_steps([Values(0, 1, 5)] int steps)
+    {
+        await using RunningQueue queue = new(new LoomOptions { QuotaBytes = 300_000 });
+        JobOptions later = new() { Delay = TimeSpan.FromMinutes(5) };
+        int ran = 0;
+        queue.Handler = async (job, _) =>
+        {
+            for (int i = 0; i < steps; i++)
+            {
+                await job.StepAsync($"{i}", _ => Task.FromResult(Interlocked.Increment(ref ran)));
+            }
+        };
+        int count = await FillAsync(async _ => await queue.Jobs.EnqueuePlainAsync(later));
+
+        // What is done may fill the quota for a while, so the clock must move.
+        queue.Start(configure: options => options.DoneRetention = TimeSpan.FromMinutes(1));
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(1));
+                return await queue.Jobs.GetStatusAsync() is { Waiting: 0, Running: 0 };
+            },
+            "the backlog has drained"
+        );
+        Assert.That((queue.Begun.Distinct().Count(), ran), Is.EqualTo((count, count * steps)));
+    }
+
+    [Test]
+    public async Task Only_new_jobs_from_outside_of_a_job_leave_the_reserve_free()
+    {
+        await using LoomTestStore test = new(new LoomOptions { QuotaBytes = 300_000 });
+        JobQueue jobs = test.Store.Jobs("q");
+        JobQueue next = test.Store.Jobs("next");
+        await jobs.EnqueuePlainAsync(new() { Id = "first" });
+        await test.Store.PutAsync("data", new byte[245_000]);
+
+        Func<Task>[] refused =
+        [
+            () => jobs.EnqueuePlainAsync(),
+            () => jobs.EnqueuePlainAsync(new() { Id = "own" }),
+            () => jobs.EnqueuePlainAsync(new() { Id = "first", ReplaceExisting = true }),
+            () => jobs.EnqueueManyAsync([1, 2], _ => Plain),
+            async () => await test.Store.CommitAsync(t => jobs.Enqueue(t, 1, Plain)),
+            async () => await test.Store.CommitAsync(t => jobs.Enqueue(t, 1, Plain with { Id = "own" })),
+        ];
+        foreach (Func<Task> enqueue in refused)
+        {
+            LoomException refusal = (await Assert.CatchAsync<LoomException>(() => enqueue()))!;
+            Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.NoSpace));
+        }
+
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        JobContext job = await worker.NextAsync();
+        await job.Fenced.CommitAsync(t => next.Enqueue(t, 1, Plain));
+        await job.HeartbeatAsync(1, t => next.Enqueue(t, 2, Plain));
+        await job.CompleteAsync(t => next.Enqueue(t, 3, Plain));
+        Assert.That(await next.IdsAsync(), Has.Length.EqualTo(3));
+        Assert.That(test.Store.Status.Alarms, Is.Empty);
+    }
+
+    [Test]
+    public async Task Jobs_expire_while_the_store_refuses_all_puts()
+    {
+        await using RunningQueue queue = new();
+        await using ManualWorker worker = queue.Jobs.OpenManualWorker(
+            new() { DeadRetention = TimeSpan.FromMinutes(10) }
+        );
+        await queue.Jobs.EnqueuePlainAsync(1, new() { Id = "parked", Delay = TimeSpan.FromMinutes(5) });
+        await queue.Jobs.EnqueuePlainAsync(2, new() { Id = "cancelled" });
+        await queue.Jobs.CancelAsync("cancelled");
+        await queue.Test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+
+        await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(11));
+        Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo((string[])["parked"]));
+    }
+
+    [Test]
+    public async Task A_job_that_is_done_expires_with_its_steps_while_the_store_refuses_all_puts()
+    {
+        await using RunningQueue queue = new RunningQueue().Start(configure: options =>
+            options.DoneRetention = TimeSpan.FromMinutes(1)
+        );
+        queue.Handler = (job, _) => job.StepAsync("only", _ => Task.FromResult(1));
+        await queue.Jobs.EnqueuePlainAsync();
+        await queue.Test.RunJobsAsync();
+        await queue.Test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+
+        await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(3));
+        Assert.That(Keys(queue.Test.Store), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_job_can_be_cancelled_while_the_store_refuses_all_puts()
+    {
+        await using LoomTestStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        await jobs.EnqueuePlainAsync(B("payload"), new() { Id = "k" });
+        await test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+
+        Assert.That(await jobs.CancelAsync("k"));
+        Assert.That(Keys(test.Store), Is.Empty);
+    }
+
+    [Test]
+    public async Task Entries_that_have_ended_make_room_at_once([Values] bool wasRefused)
+    {
+        await using LoomTestStore test = new(new LoomOptions { QuotaBytes = 300_000 });
+        async Task SetAsync(int i) =>
+            await test.Store.PutAsync($"cache/{i}", new byte[10_000], TimeSpan.FromSeconds(5));
+        await (wasRefused ? FillAsync(SetAsync) : Task.WhenAll(Enumerable.Range(0, 26).Select(SetAsync)));
+        await test.AdvanceAsync(TimeSpan.FromSeconds(10));
+
+        // The tasks look by the real clock, and take the alarm back.
+        await Wait.UntilAsync(() => Task.FromResult(test.Store.Status.Alarms.Count == 0), "the alarm has ended");
+        await test.Store.PutAsync("data", new byte[100_000]);
+    }
+
+    /// <summary>Returns how many writes the store took before it refused one for space.</summary>
+    private static async Task<int> FillAsync(Func<int, Task> write)
+    {
+        for (int count = 0; ; count++)
+        {
+            try
+            {
+                await write(count);
+            }
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.NoSpace)
+            {
+                return count;
+            }
+        }
+    }
+}

@@ -1,0 +1,216 @@
+using Loom.Store.Tests.Records;
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+using static Loom.TestSupport.JobTesting;
+
+namespace Loom.Jobs.Tests;
+
+/// <summary>The samples of docs/embed/jobs.md, compiled and run.</summary>
+internal sealed class JobSampleTests
+{
+    [Test]
+    public async Task A_host_takes_over_an_export_at_its_second_page_and_runs_the_nightly_one()
+    {
+        await using LoomTestStore test = new();
+        LoomStore store = test.Store;
+        CancellationToken ct = CancellationToken.None;
+
+        // sample: enqueue
+        JobQueue exports = store.Jobs("exports");
+
+        await store.CommitAsync(
+            t =>
+            {
+                t.Put("requests/7", "ann");
+                exports.Enqueue(t, new Export("ann", Pages: 3), new JobOptions { Id = "request-7" });
+            },
+            ct
+        );
+        // end
+
+        LoomTestProcess victim = test.StartProcess();
+        await using ManualWorker doomed = new JobQueue(victim.Store, "exports").OpenManualWorker();
+        await (await doomed.NextAsync()).HeartbeatAsync(1);
+        victim.Kill();
+        await test.AdvanceAsync(TimeSpan.FromMinutes(149));
+
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["Loom:DataDirectory"] = "unused";
+        // sample: host
+        LoomBuilder loom = builder.Services.AddLoom(builder.Configuration.GetSection("Loom"));
+        loom.AddJobHandler<Exporter>("exports");
+        // end
+        // sample: schedule
+        loom.AddJobSchedule("exports", "nightly", "30 2 * * *", new Export("all", Pages: 1));
+        // end
+        builder.Services.UseLoomTestStore(test);
+        using IHost host = builder.Build();
+        await host.StartAsync(ct);
+        await exports.UntilAsync("request-7", JobState.Done);
+        await Wait.UntilAsync(async () => (await exports.ListSchedulesAsync(ct)).Count == 1, "the schedule is stored");
+        await test.AdvanceAsync(TimeSpan.FromMinutes(1), ct);
+        await exports.UntilAsync("nightly@2000-01-01T02:30:00Z", JobState.Done);
+        await host.StopAsync(ct);
+
+        Assert.That(
+            Keys(store).Where(key => key.StartsWith("pages/request", StringComparison.Ordinal)),
+            Is.EqualTo((string[])["pages/request-7/2", "pages/request-7/3"])
+        );
+        Assert.That((store.Get<int>("exported/ann"), store.Get<int>("exported/all")), Is.EqualTo((1, 1)));
+    }
+
+    [Test]
+    public async Task A_host_runs_a_schedule_by_the_clock_of_a_test()
+    {
+        await using LoomTestStore test = new();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddLoom().AddJobHandler<Builder>().Services.UseLoomTestStore(test);
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
+
+        // sample: clock
+        await jobs.ScheduleAsync("hourly", "@hourly", new CreateNetwork("c8"));
+        await test.RunJobsAsync(TimeSpan.FromHours(3)); // three jobs have run, each at its time
+        // end
+
+        Assert.That(await jobs.IdsAsync(JobState.Done), Does.Contain("hourly@2000-01-01T03:00:00Z"));
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task The_sample_of_the_readme_takes_an_apple_and_enqueues_its_mail()
+    {
+        string directory = Directory.CreateTempSubdirectory("loom-readme-").FullName;
+        try
+        {
+            await RunReadmeSampleAsync(directory);
+        }
+        finally
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+    }
+
+    private static async Task RunReadmeSampleAsync(string directory)
+    {
+        // sample: readme
+        await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
+        await store.PutAsync("stock/apple", new Item("apple", Count: 10));
+
+        await store.CommitAsync(async t =>
+        {
+            Item? apple = await t.GetAsync<Item>("stock/apple"); // if it changes before the commit, this runs again
+            t.Put("stock/apple", apple! with { Count = apple.Count - 1 });
+            store.Jobs("mail").Enqueue(t, new Mail("ann@example.com")); // both or neither; a worker in any datacenter sends it
+        });
+        // end
+
+        await using ManualWorker worker = store.Jobs("mail").OpenManualWorker();
+        Assert.That((await worker.NextAsync()).GetPayload<Mail>()!.To, Is.EqualTo("ann@example.com"));
+        Assert.That(store.Get<Item>("stock/apple")!.Count, Is.EqualTo(9));
+    }
+
+    [Test]
+    public async Task A_host_with_a_schedule_starts_without_a_quorum_and_stores_it_later()
+    {
+        await using LoomTestCluster cluster = new();
+        cluster.Cut("east");
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        LoomBuilder loom = builder.Services.AddLoom().AddJobSchedule("q", "s", "@daily", new Mail("ann"));
+        Assert.That(() => loom.AddJobSchedule("q", "s", "often", new Mail("ann")), Throws.ArgumentException);
+        builder.Services.UseLoomTestStore(cluster.StartProcess("east"));
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        await Task.Delay(50);
+        cluster.Heal();
+        JobQueue jobs = new(cluster["west"], "q");
+        await Wait.UntilAsync(async () => (await jobs.ListSchedulesAsync()).Count == 1, "the schedule is stored");
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task A_completion_is_built_again_when_a_record_that_it_read_has_changed()
+    {
+        await using LoomTestStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        await jobs.EnqueueAsync(new Mail("ann"));
+        JobContext job = await worker.NextAsync();
+        int builds = 0;
+        await job.CompleteAsync(async t =>
+        {
+            await t.UpdateAsync<int>("count", n => n + 1);
+            if (++builds == 1)
+            {
+                Shop.Outside(async () => await test.Store.PutAsync("count", 10));
+            }
+        });
+        Assert.That((builds, test.Store.Get<int>("count")), Is.EqualTo((2, 11)));
+        Assert.That((await jobs.InfoAsync(job.Id)).State, Is.EqualTo(JobState.Done));
+    }
+
+    [TestCase("README.md", "readme")]
+    [TestCase("README.md", "steps")]
+    [TestCase("docs/embed/jobs.md", "enqueue")]
+    [TestCase("docs/embed/jobs.md", "schedule")]
+    [TestCase("docs/embed/jobs.md", "host")]
+    [TestCase("docs/embed/jobs.md", "handler")]
+    [TestCase("docs/embed/job-steps.md", "steps")]
+    [TestCase("docs/embed/job-steps.md", "commit")]
+    [TestCase("docs/embed/job-steps.md", "signal")]
+    [TestCase("docs/embed/job-steps.md", "kills")]
+    [TestCase("docs/embed/testing.md", "clock")]
+    public void The_page_holds_these_very_lines(string path, string sample)
+    {
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, path));
+        string here = string.Concat(
+            ((string[])["JobSampleTests.cs", "Steps/StepSampleTests.cs"]).Select(file =>
+                File.ReadAllText(Path.Combine(TestRun.Repository, "tests/Loom.Jobs.Tests", file))
+            )
+        );
+        Assert.That(
+            Lines(page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0]),
+            Is.EqualTo(Lines(here.Split($"// sample: {sample}\n")[1].Split("// end\n")[0]))
+        );
+    }
+
+    private static string[] Lines(string text) =>
+        text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
+    private sealed record Item(string Name, int Count);
+
+    private sealed record Mail(string To);
+
+    private sealed record CreateNetwork(string Cluster);
+
+    private sealed class Builder : IJobHandler<CreateNetwork>
+    {
+        public Task RunAsync(CreateNetwork payload, JobContext job, CancellationToken cancellationToken) =>
+            Task.CompletedTask;
+    }
+
+    // sample: handler
+    [JobKind("export")] // optional: without it, the kind is the type's full name
+    public sealed record Export(string User, int Pages);
+
+    public sealed class Exporter : IJobHandler<Export>
+    {
+        public async Task RunAsync(Export payload, JobContext job, CancellationToken cancellationToken)
+        {
+            for (int page = job.GetProgress<int>() + 1; page <= payload.Pages; page++)
+            {
+                await job.HeartbeatAsync(page, t => t.Put($"pages/{job.Id}/{page}", "text"), cancellationToken);
+            }
+
+            await job.CompleteAsync(
+                async t => await t.UpdateAsync<int>($"exported/{payload.User}", n => n + 1),
+                cancellationToken
+            );
+        }
+    }
+    // end
+}

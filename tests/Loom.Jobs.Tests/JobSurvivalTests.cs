@@ -1,0 +1,243 @@
+using System.Collections.Concurrent;
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+using static Loom.TestSupport.JobTesting;
+
+namespace Loom.Jobs.Tests;
+
+/// <summary>No job is lost to its key, to a planned stop, or to a job beside it that kills the process.</summary>
+internal sealed class JobSurvivalTests
+{
+    private static readonly TimeSpan LeaseEnds = TimeSpan.FromSeconds(15);
+
+    [Test]
+    public async Task A_job_replaces_a_dead_or_cancelled_one_and_inherits_nothing(
+        [Values] bool dies,
+        [Values] bool isInTransaction
+    )
+    {
+        await using LoomTestStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        JobOptions keyed = Plain with { Id = "k", ReplaceExisting = true };
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        await jobs.EnqueuePlainAsync(B("old"), keyed);
+        JobContext old = await worker.NextAsync();
+        await old.HeartbeatAsync(B("half"));
+        await (dies ? old.FailAsync("no", retry: false) : jobs.CancelAsync("k"));
+        await old.Held.DisposeAsync();
+
+        await (
+            isInTransaction
+                ? test.Store.CommitAsync(t => jobs.Enqueue(t, B(""), keyed)).AsTask()
+                : (Task)jobs.EnqueuePlainAsync(keyed)
+        );
+
+        Assert.That(await jobs.IdsAsync(), Is.EqualTo(await jobs.IdsAsync(JobState.Waiting)).And.Length.EqualTo(1));
+        JobContext job = await worker.NextAsync();
+        Assert.That((job.Payload.Length, job.Progress.Length, job.Info.Attempts), Is.EqualTo((0, 0, 1)));
+        Assert.That(async () => await old.Fenced.PutAsync("late", 1), Throws.TypeOf<FenceLostException>());
+    }
+
+    [Test]
+    public async Task An_enqueue_says_whether_it_has_added_a_job([Values] bool deduplicates)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        node.Deduplicates = deduplicates;
+        JobQueue jobs = new(store, "q");
+        JobOptions keyed = new() { Id = "k" };
+        EnqueueResult first = await jobs.EnqueuePlainAsync(1, keyed);
+        EnqueueResult second = await jobs.EnqueuePlainAsync(2, keyed);
+        Assert.That((first.Id, first.WasAdded, second.Id, second.WasAdded), Is.EqualTo(("k", true, "k", false)));
+    }
+
+    [Test]
+    public async Task A_stop_lets_a_handler_finish_and_begins_no_other_job()
+    {
+        await using LoomTestStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        using CancellationTokenSource stop = new();
+        await jobs.EnqueuePlainAsync(new() { Id = "first" });
+        await jobs.EnqueuePlainAsync(new() { Id = "second" });
+        await jobs.RunWorkerAsync(
+                async (_, token) =>
+                {
+                    await stop.CancelAsync();
+                    await Task.Delay(20, token);
+                },
+                new() { MaxConcurrency = 1, DrainTimeout = Limit },
+                stop.Token
+            )
+            .WaitAsync(Limit);
+
+        Assert.That((await jobs.InfoAsync("first")).State, Is.EqualTo(JobState.Done));
+        Assert.That((await jobs.InfoAsync("second")).Attempts, Is.Zero);
+    }
+
+    /// <summary>A client library wraps the cancellation; another service has stopped first; the handler never ends.</summary>
+    [Test]
+    public async Task No_attempt_counts_once_the_host_stops([Values("wraps", "fails early", "hangs")] string way)
+    {
+        await using LoomTestStore test = new();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder
+            .Services.AddLoom(_ => { })
+            .AddJobHandler<Stubborn>("q", options => options.DrainTimeout = TimeSpan.Zero);
+        builder.Services.UseLoomTestStore(test);
+        TaskCompletionSource began = new();
+        builder.Services.AddSingleton(began);
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        JobQueue jobs = new(test.Store, "q");
+        await jobs.EnqueueAsync(new Tick(), new() { Id = way, MaxAttempts = 1 });
+        await began.Task.WaitAsync(Limit);
+
+        if (way == "fails early")
+        {
+            host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+            await Wait.UntilAsync(
+                async () => (await jobs.InfoAsync(way)).State != JobState.Running,
+                "the handler has ended"
+            );
+        }
+
+        using CancellationTokenSource shutdown = new(way == "hangs" ? TimeSpan.FromMilliseconds(200) : Limit);
+        await host.StopAsync(shutdown.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        JobInfo job = await jobs.InfoAsync(way);
+        Assert.That((job.State, job.Attempts), Is.EqualTo((JobState.Waiting, 0)));
+    }
+
+    /// <summary>A supervisor starts a new process after each death. Neighbours end only in a process without the killer.</summary>
+    [Test]
+    public async Task A_job_that_kills_its_process_waits_runs_alone_and_is_put_aside_without_its_neighbours()
+    {
+        await using LoomTestStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        for (int i = 0; i < 6; i++)
+        {
+            await jobs.EnqueuePlainAsync(new() { Id = i == 2 ? "killer" : $"{i}" });
+        }
+
+        List<int> victims = [];
+        while ((await jobs.IdsAsync(JobState.Dead)).Length == 0)
+        {
+            LoomTestProcess process = test.StartProcess();
+            using CancellationTokenSource stop = new();
+            ConcurrentDictionary<string, bool> running = [];
+            async Task HandleAsync(JobContext job, CancellationToken token)
+            {
+                running[job.Id] = true;
+                await Task.Delay(job.Id == "killer" || victims.Count < 2 ? Timeout.Infinite : 5, token);
+                running.Remove(job.Id, out _);
+            }
+
+            Task worker = new JobQueue(process.Store, "q").RunWorkerAsync(
+                HandleAsync,
+                new() { DrainTimeout = TimeSpan.Zero },
+                stop.Token
+            );
+            if (victims.Count >= 2 && (await jobs.InfoAsync("killer")).Attempts < 4)
+            {
+                await Wait.UntilAsync(
+                    async () => (await jobs.InfoAsync("killer")).DueAt is not null || running.ContainsKey("killer"),
+                    "a takeover"
+                );
+                TimeSpan? pause = (await jobs.InfoAsync("killer")).DueAt - test.Time.GetUtcNow();
+                Assert.That(pause, Is.EqualTo(TimeSpan.FromSeconds(30)), "from the second takeover on, the job waits");
+                await Wait.UntilAsync(
+                    async () => (await jobs.AllAsync()).All(job => job.Takeovers >= 2),
+                    "the neighbours wait too"
+                );
+                await test.AdvanceAsync(pause.Value);
+            }
+
+            await Wait.UntilAsync(
+                async () =>
+                    (running.ContainsKey("killer") && (victims.Count >= 2 || running.Count == 6))
+                    || (await jobs.IdsAsync(JobState.Dead)).Length > 0,
+                "the killer runs or is dead"
+            );
+            if (running.ContainsKey("killer"))
+            {
+                await Task.Delay(20);
+                victims.Add((await jobs.IdsAsync(JobState.Running)).Length);
+                process.Kill();
+            }
+            else
+            {
+                await Wait.UntilAsync(
+                    async () => (await jobs.IdsAsync(JobState.Done)).Length == 5,
+                    "the neighbours are done"
+                );
+            }
+
+            await stop.CancelAsync();
+            await worker.WaitAsync(Limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await test.AdvanceAsync(LeaseEnds);
+        }
+
+        Assert.That(victims, Is.EqualTo(new[] { 6, 6, 1, 1 }));
+        Assert.That(await jobs.IdsAsync(JobState.Dead), Is.EqualTo(new[] { "killer" }));
+    }
+
+    /// <summary>The worker has a job that never ends, so it never becomes idle.</summary>
+    [Test]
+    public async Task A_job_that_must_run_alone_holds_the_others_back_for_a_minute_only()
+    {
+        await using LoomTestStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        await jobs.EnqueuePlainAsync(new() { Id = "suspect" });
+        for (int death = 0; death < 2; death++)
+        {
+            LoomTestProcess victim = test.StartProcess();
+            await using ManualWorker doomed = new JobQueue(victim.Store, "q").OpenManualWorker();
+            await doomed.NextAsync();
+            victim.Kill();
+            await test.AdvanceAsync(LeaseEnds);
+        }
+
+        using CancellationTokenSource stop = new();
+        TaskCompletionSource released = new();
+        await jobs.EnqueuePlainAsync(new() { Id = "long" });
+        Task running = jobs.RunWorkerAsync(
+            (job, _) => job.Id == "long" ? released.Task : Task.CompletedTask,
+            null,
+            stop.Token
+        );
+        await jobs.UntilAsync("long", JobState.Running);
+        await Wait.UntilAsync(
+            async () => (await jobs.InfoAsync("suspect")) is { DueAt: not null } or { Attempts: 3 },
+            "a takeover"
+        );
+        await test.AdvanceAsync(TimeSpan.FromSeconds(31));
+        await jobs.EnqueuePlainAsync(new() { Id = "short" });
+        await Task.Delay(50);
+        Assert.That((await jobs.InfoAsync("short")).Attempts, Is.Zero, "the worker tries to become idle");
+
+        await test.AdvanceAsync(TimeSpan.FromMinutes(1));
+        await jobs.UntilAsync("short", JobState.Done);
+        Assert.That((await jobs.InfoAsync("suspect")).Attempts, Is.EqualTo(2));
+        released.SetResult();
+        await jobs.UntilAsync("suspect", JobState.Done);
+        await stop.CancelAsync();
+        await running.WaitAsync(Limit);
+    }
+
+    internal sealed class Stubborn(IHostApplicationLifetime host, TaskCompletionSource began) : IJobHandler<Tick>
+    {
+        public async Task RunAsync(Tick payload, JobContext job, CancellationToken cancellationToken)
+        {
+            began.TrySetResult();
+            CancellationToken token = job.Id switch
+            {
+                "wraps" => cancellationToken,
+                "fails early" => host.ApplicationStopping,
+                _ => CancellationToken.None,
+            };
+            await Task.Delay(Timeout.Infinite, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw new IOException("The request was aborted.");
+        }
+    }
+}

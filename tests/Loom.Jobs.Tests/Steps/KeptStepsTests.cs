@@ -1,0 +1,443 @@
+using Loom.TestSupport;
+using NUnit.Framework;
+using static System.TimeSpan;
+using static Loom.Jobs.Tests.Steps.StepQueue;
+
+namespace Loom.Jobs.Tests.Steps;
+
+/// <summary>Goal: nothing drops a finished step in silence, and the advice of each refusal works.</summary>
+public sealed class KeptStepsTests
+{
+    [Test]
+    public async Task A_purge_leaves_a_waiting_job_with_steps_and_its_child()
+    {
+        await using StepQueue queue = new(
+            (job, _) => job.CallChildAsync("vm", 1, Of("vm") with { Delay = FromDays(1) })
+        );
+        await queue.BeginAsync();
+        await queue.EnqueueAsync(new() { Delay = FromDays(1) }, "plain");
+
+        Assert.That(await queue.Jobs.PurgeAsync(JobState.Waiting), Is.EqualTo(1));
+
+        Assert.That(await queue.Jobs.IdsAsync(), Is.EquivalentTo([Id, Id + "/:vm"]));
+    }
+
+    [Test]
+    public async Task A_job_whose_undo_has_failed_is_replaced_only_after_a_retry_or_a_remove([Values] bool retries)
+    {
+        await using StepQueue queue = new();
+        bool isBroken = true;
+        queue["main"] = async (job, _) =>
+        {
+            await job.StepAsync(
+                "a",
+                _ => Task.CompletedTask,
+                _ => isBroken ? throw new IOException("locked") : Task.CompletedTask
+            );
+            await queue.Fail(job, "b");
+        };
+        queue["next"] = (_, _) => Task.CompletedTask;
+        await queue.BeginAsync(new() { MaxAttempts = 1 });
+        async Task ReplaceAsync() =>
+            await queue.Test.Store.CommitAsync(t =>
+                queue.Jobs.Enqueue(t, 1, Of("next") with { Id = Id, ReplaceExisting = true })
+            );
+        Assert.That(
+            (await Assert.CatchAsync<LoomException>(ReplaceAsync))!.Message,
+            Does.Contain("Retry or remove that job first")
+        );
+
+        isBroken = false;
+        Assert.That(retries ? await queue.Jobs.RetryAsync(Id) : await queue.Jobs.RemoveAsync(Id));
+        await queue.Test.RunJobsAsync();
+        await ReplaceAsync();
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task No_undo_passes_a_step_whose_result_was_not_stored([Values] bool isLarge)
+    {
+        await using StepQueue queue = new();
+        bool isMended = false;
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "network");
+            await (
+                isMended ? VmAsync(7)
+                : isLarge ? VmAsync(new byte[3 << 20])
+                : VmAsync(new Stack<int>([1, 2]))
+            );
+            Task VmAsync<T>(T result) =>
+                job.StepAsync("vm", _ => Task.FromResult(result), (vm, _) => queue.Note($"undo vm {vm}"));
+        };
+        await queue.BeginAsync();
+
+        Assert.That(await queue.Jobs.CancelAsync(Id));
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "network")));
+        isMended = true;
+        await queue.Jobs.RetryAsync(Id);
+
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "network, undo vm 7, undo network"))
+        );
+    }
+
+    [Test]
+    public async Task A_step_that_has_lost_its_worker_runs_again_for_its_undo([Values] bool blocks)
+    {
+        await using StepQueue queue = new();
+        List<string> keys = [];
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "network");
+            await job.StepAsync(
+                "vm",
+                ct =>
+                {
+                    keys.Add(job.IdempotencyKey);
+                    return keys.Count switch
+                    {
+                        1 => blocks && ct.WaitHandle.WaitOne()
+                            ? Task.FromCanceled(ct)
+                            : Task.Delay(Timeout.Infinite, ct),
+                        2 => throw new IOException("busy"),
+                        _ => Task.CompletedTask,
+                    };
+                },
+                _ => queue.Note("undo vm")
+            );
+            await queue.Step(job, "dns");
+        };
+        StepQueue.Worker first = queue.Start();
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(async () =>
+        {
+            await queue.Test.AdvanceAsync(FromSeconds(1));
+            return (await queue.Jobs.ListStepsAsync(Id)).Count == 2;
+        });
+
+        first.Kill();
+        await queue.Jobs.CancelAsync(Id);
+        queue.Start();
+
+        Assert.That((await queue.RunAsync(FromMinutes(1))).State, Is.EqualTo(JobState.Cancelled));
+        Assert.That(queue.Notes, Is.EqualTo("network, undo vm, undo network"));
+        Assert.That(keys, Is.EqualTo([keys[0], keys[0], keys[0]]));
+    }
+
+    [TestCase(false)]
+    [TestCase(true, Category = Tier.Slow)]
+    public async Task A_step_that_cannot_run_again_for_its_undo_is_skipped(bool addsStep)
+    {
+        await using StepQueue queue = new();
+        bool isNew = false;
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "network");
+            int size = isNew ? await job.StepAsync("size", _ => Task.FromResult(3)) : 3;
+            await job.StepAsync(
+                "vm",
+                _ => queue.Note($"vm {size}").ContinueWith(_ => new byte[3 << 20], TaskScheduler.Default),
+                (_, _) => queue.Note("undo vm")
+            );
+        };
+        await queue.BeginAsync();
+        isNew = addsStep;
+        await queue.Jobs.CancelAsync(Id);
+        await queue.EndAsync();
+
+        Assert.That(await queue.Jobs.SkipUndoAsync(Id));
+
+        Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(JobState.Cancelled));
+        Assert.That(
+            queue.Notes,
+            Is.EqualTo(addsStep ? "network, vm 3, undo network" : "network, vm 3, vm 3, undo network")
+        );
+    }
+
+    [Test]
+    public async Task A_job_whose_only_step_was_undone_by_hand_begins_anew()
+    {
+        await using StepQueue queue = new(
+            (job, _) => job.StepAsync("vm", _ => Task.FromResult(new byte[3 << 20]), (_, _) => Task.CompletedTask)
+        );
+        await queue.BeginAsync();
+        await queue.Jobs.CancelAsync(Id);
+        await queue.RunAsync();
+
+        await queue.Jobs.SkipUndoAsync(Id);
+
+        Assert.That((await queue.RunAsync()).IsUndone);
+    }
+
+    [Test]
+    public async Task A_step_that_returns_a_task_goes_on_when_it_awaits_it()
+    {
+        await using StepQueue queue = new((job, _) => job.StepAsync("price", _ => Task.FromResult(Task.FromResult(7))));
+        Assert.That((await queue.BeginAsync()).Error, Does.Contain("Await it, and give its result"));
+
+        queue["main"] = (job, _) => job.StepAsync("price", _ => Task.FromResult(7));
+        await queue.Jobs.RetryAsync(Id);
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task An_undo_behind_code_that_throws_runs_when_that_code_is_mended()
+    {
+        await using StepQueue queue = new();
+        bool throws = false;
+        queue["main"] = async (job, _) =>
+        {
+            await (throws ? throw new IOException("no settings") : queue.Step(job, "charge"));
+            await job.SleepAsync("pause", FromDays(1));
+        };
+        await queue.BeginAsync(new() { MaxAttempts = 1 });
+        throws = true;
+        await queue.Jobs.CancelAsync(Id);
+        Assert.That((await queue.RunAsync()).Error, Does.Contain("Mend what the handler has thrown: no settings"));
+
+        throws = false;
+        await queue.Jobs.RetryAsync(Id);
+
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "charge, undo charge"))
+        );
+    }
+
+    [Test]
+    public async Task A_skip_is_only_for_the_undo_that_the_error_names()
+    {
+        await using StepQueue queue = new(
+            async (job, _) =>
+            {
+                await Task.WhenAll(job.CallChildAsync("a", 1, Of("vm")), job.CallChildAsync("b", 1, Of("vm")));
+                await job.SleepAsync("pause", FromDays(1));
+            }
+        );
+        queue["vm"] = (job, _) => job.StepAsync("vm", _ => Task.CompletedTask, _ => throw new IOException("locked"));
+        await queue.BeginAsync(new() { MaxAttempts = 1 });
+        await queue.Jobs.CancelAsync(Id);
+        List<bool> namesA = [];
+
+        while (await queue.RunAsync() is { State: JobState.Dead } dead && namesA.Count < 3)
+        {
+            namesA.Add(dead.Error!.Contains("child 'a'", StringComparison.Ordinal));
+            await queue.Jobs.SkipUndoAsync(Id);
+        }
+
+        Assert.That(namesA, Is.EquivalentTo([true, false]));
+    }
+
+    [Test]
+    public async Task An_undo_gives_no_default_to_a_branch_that_the_job_has_not_passed()
+    {
+        await using StepQueue queue = new();
+        TaskCompletionSource runs = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource ends = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        queue["main"] = async (job, ct) =>
+        {
+            await Task.WhenAll(ApproveAsync(), BuildAsync());
+
+            async Task ApproveAsync()
+            {
+                await job.StepAsync("ask", _ => ends.Task);
+                await queue.Note($"approved: {await job.WaitForSignalAsync<string>("approve", FromDays(1))}");
+            }
+
+            async Task BuildAsync()
+            {
+                await Task.Delay(30, ct);
+                await job.StepAsync(
+                    "vm",
+                    _ =>
+                        Task.FromResult(runs.TrySetResult())
+                            .ContinueWith(_ => ends.Task, TaskScheduler.Default)
+                            .Unwrap(),
+                    _ => queue.Note("undo vm")
+                );
+            }
+        };
+        queue.Start(options => options.DrainTimeout = Wait.Timeout);
+        await queue.EnqueueAsync();
+        await runs.Task.WaitAsync(Wait.Timeout);
+
+        await queue.Jobs.CancelAsync(Id);
+        await Wait.UntilAsync(async () => (await queue.InfoAsync()).EndsAs is not null);
+        ends.SetResult();
+
+        await queue.EndAsync();
+        Assert.That(queue.Notes, Is.EqualTo("undo vm"));
+    }
+
+    [Test]
+    public async Task An_undo_that_this_version_lacks_fails_and_can_be_skipped([Values] bool isInChild)
+    {
+        await using StepQueue queue = new();
+        bool hasUndo = true;
+        queue["vm"] = (job, _) => queue.Step(job, "vm", hasUndo);
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "network");
+            await (isInChild ? job.CallChildAsync("vm", 1, Of("vm")) : queue.Step(job, "vm", hasUndo));
+            await job.SleepAsync("pause", FromDays(1));
+        };
+        await queue.BeginAsync(new() { MaxAttempts = 1 });
+        Assert.That(await queue.Jobs.SkipUndoAsync(Id), Is.False);
+
+        hasUndo = false;
+        await queue.Jobs.CancelAsync(Id);
+        Assert.That((await queue.RunAsync()).Error, Does.Contain("has no undo in this version").And.Contain("skip it"));
+        await queue.Jobs.RetryAsync(Id);
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "network, vm")));
+
+        Assert.That(await queue.Jobs.SkipUndoAsync(Id));
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "network, vm, undo network"))
+        );
+    }
+
+    [TestCase("branch", Category = Tier.Slow)]
+    [TestCase("failure", Category = Tier.Slow)]
+    [TestCase("wait", Category = Tier.Slow)]
+    public async Task An_undo_passes_what_a_new_version_has_added_before_its_step(string added)
+    {
+        await using StepQueue queue = new();
+        bool isNew = false;
+        queue["main"] = async (job, _) =>
+        {
+            await Task.WhenAll(VmAsync(), DnsAsync());
+            await job.WaitForSignalAsync<bool>("approve", FromDays(9));
+            await queue.Note("approved");
+
+            async Task VmAsync()
+            {
+                await (
+                    !isNew ? Task.CompletedTask
+                    : added == "failure" ? job.StepAsync("check", ct => job.FailAsync("no", retry: false, ct))
+                    : job.SleepAsync("new", FromDays(9))
+                );
+                await (isNew ? queue.Step(job, "newer") : Task.CompletedTask);
+                await queue.Step(job, "vm");
+            }
+
+            async Task DnsAsync()
+            {
+                await job.SleepAsync("later", FromHours(1));
+                await queue.Step(job, "dns", hasUndo: false);
+            }
+        };
+        await queue.BeginAsync(advance: FromHours(1));
+
+        isNew = true;
+        _ = added == "branch" || await queue.Jobs.RetryAsync(Id);
+        await queue.RunAsync();
+        await queue.Jobs.CancelAsync(Id);
+
+        Assert.That((await queue.EndAsync()).Info.IsUndone);
+        Assert.That(queue.Notes, Is.EqualTo("vm, dns, undo vm"));
+    }
+
+    [Test]
+    public async Task A_child_has_the_same_idempotency_key_in_a_copy_of_the_store()
+    {
+        string[] notes = new string[2];
+        IReadOnlyList<KeyValue> backup = [];
+        for (int copy = 0; copy < notes.Length; copy++)
+        {
+            await using StepQueue queue = new((job, _) => job.CallChildAsync("vm", 1, Of("vm")));
+            queue["vm"] = (job, _) => queue.Note(job.IdempotencyKey);
+            if (copy == 0)
+            {
+                await queue.EnqueueAsync();
+                backup = queue.Test.Store.Range(KeyRange.All).KeyValues;
+            }
+
+            foreach (KeyValue pair in backup)
+            {
+                await queue.Test.Store.PutAsync(pair.Key, pair.Value);
+            }
+
+            queue.Start();
+            await queue.Test.RunJobsAsync(FromHours(1));
+            notes[copy] = queue.Notes;
+        }
+
+        Assert.That(notes[1], Is.EqualTo(notes[0]).And.Length.EqualTo(32));
+    }
+
+    [Test]
+    public async Task A_result_of_the_job_that_cannot_be_stored_undoes_nothing(
+        [Values] bool isLarge,
+        [Values] bool completes
+    )
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            await queue.Step(job, "charge");
+            if (isLarge)
+            {
+                job.SetResult(new byte[3 << 20]);
+            }
+            else
+            {
+                job.SetResult(new Stack<int>([1, 2]));
+            }
+
+            await (completes ? job.CompleteAsync(ct) : default);
+        };
+
+        JobInfo dead = await queue.BeginAsync(advance: FromDays(3));
+
+        Assert.That((dead.State, dead.Attempts, queue.Notes), Is.EqualTo((JobState.Dead, 1, "charge")));
+    }
+
+    [Test]
+    public async Task A_step_whose_entry_cannot_be_read_does_not_run_again()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "charge");
+            await job.SleepAsync("pause", FromDays(1));
+        };
+        await queue.BeginAsync();
+
+        await queue.Test.Store.PutAsync(
+            queue.Keys.Single(key => key.EndsWith("/charge", StringComparison.Ordinal)),
+            "other bytes"
+        );
+
+        JobInfo dead = await queue.RunAsync(FromDays(1));
+        Assert.That((dead.State, queue.Notes), Is.EqualTo((JobState.Dead, "charge")));
+        Assert.That(dead.Error, Does.Contain("Check what the job has done, and remove it"));
+        Assert.That(await queue.Jobs.RemoveAsync(Id));
+        Assert.That(queue.Keys, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_child_waits_until_that_of_another_parent_has_left_its_id()
+    {
+        await using StepQueue queue = new((job, _) => job.CallChildAsync("vm", 1, Of("vm"), queue: "machines"));
+        queue["vm"] = async (job, _) =>
+        {
+            await job.SleepAsync("boot", FromMinutes(1));
+            await queue.Step(job, "of " + job.Info.ParentQueue);
+        };
+        queue.Start(queue: "machines");
+        queue.Start(queue: "other");
+        await queue.BeginAsync();
+
+        await queue.Test.Store.Jobs("other").EnqueueAsync(1, Of("main") with { Id = Id });
+        await queue.Test.RunJobsAsync(FromMinutes(10));
+
+        JobInfo second = (await queue.Test.Store.Jobs("other").GetAsync(Id))!.Info;
+        Assert.That((second.State, queue.Notes), Is.EqualTo((JobState.Done, "of q, of other")));
+        Assert.That(second.Error, Does.Contain("of another parent"));
+    }
+}

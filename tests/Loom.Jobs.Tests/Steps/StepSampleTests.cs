@@ -1,0 +1,203 @@
+using System.Collections.Concurrent;
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+
+namespace Loom.Jobs.Tests.Steps;
+
+/// <summary>The samples of docs/embed/job-steps.md and of the README, compiled and run in a host.</summary>
+internal sealed class StepSampleTests
+{
+    [Test]
+    public async Task A_cluster_is_built_after_its_approval_or_taken_back_without_one([Values] bool isApproved)
+    {
+        await using LoomTestStore test = new();
+        (LoomStore store, Cloud cloud) = (test.Store, new());
+        using IHost host = await StartAsync(test, cloud);
+        JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
+
+        // sample: kills
+        test.KillsWorkerAfterEachStep = true;
+        await jobs.EnqueueAsync(new CreateCluster("c7", Nodes: ["a", "b"]), new JobOptions { Id = "c7" });
+        await test.RunJobsAsync(TimeSpan.FromDays(2)); // it waits for its approval
+        // end
+        if (isApproved)
+        {
+            // sample: signal
+            await store.CommitAsync(t =>
+            {
+                t.Put("approvals/c7", "ann");
+                jobs.Signal(t, "c7", "approve", new Approval(By: "ann"));
+            });
+            // end
+        }
+
+        await test.RunJobsAsync(TimeSpan.FromDays(1));
+
+        Assert.That(store.Get<Cluster>("clusters/c7"), Is.EqualTo(isApproved ? new Cluster("c7-net", "ann") : null));
+        Assert.That(cloud.Things.Keys, Is.EquivalentTo(isApproved ? (string[])["c7-net", "a", "b"] : []));
+        Assert.That(store.Get<int>("machines"), Is.EqualTo(isApproved ? 2 : 0));
+        await host.StopAsync();
+    }
+
+    [TestCase("approve", JobState.Done)]
+    [TestCase("withdraw", JobState.Cancelled)]
+    [TestCase(null, JobState.Dead)]
+    public async Task A_race_ends_the_job_as_its_winner_says(string? signal, JobState end)
+    {
+        await using StepQueue queue = new();
+        JobQueue jobs = queue.Jobs;
+        queue["main"] = async (job, ct) =>
+        {
+            await queue.Step(job, "charge");
+
+            // sample: race
+            Task<Approval> approval = job.WaitForSignalAsync<Approval>("approve", TimeSpan.FromDays(3));
+            Task withdrawal = job.WaitForSignalAsync<string>("withdraw", Timeout.InfiniteTimeSpan);
+            if (await Task.WhenAny(approval, withdrawal) == withdrawal)
+            {
+                await jobs.CancelAsync(job.Id, ct);
+                return;
+            }
+
+            job.SetResult((await approval).By);
+            // end
+        };
+        Assert.That((await queue.BeginAsync()).WaitsFor, Is.EqualTo("signal 'approve', signal 'withdraw'"));
+
+        await (
+            signal switch
+            {
+                "approve" => jobs.SignalAsync(StepQueue.Id, signal, new Approval("ann")),
+                "withdraw" => jobs.SignalAsync(StepQueue.Id, signal, "too dear"),
+                _ => queue.Test.RunJobsAsync(TimeSpan.FromDays(3)),
+            }
+        );
+
+        Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(end));
+        Assert.That(queue.Notes, Is.EqualTo(end == JobState.Done ? "charge" : "charge, undo charge"));
+    }
+
+    [Test]
+    public async Task The_scope_and_the_middleware_of_a_handler_end_when_its_job_waits_and_not_before_its_steps()
+    {
+        await using LoomTestStore test = new();
+        Cloud cloud = new();
+        using IHost host = await StartAsync(test, cloud);
+
+        await host.Services.GetRequiredService<JobQueue>().EnqueueAsync(new CreateCluster("c7", []));
+        await test.RunJobsAsync();
+
+        Assert.That(cloud.Notes, Is.EqualTo(["before", "after with c7-net", "disposed"]));
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task A_host_refuses_a_child_that_it_cannot_run_in_its_own_queue()
+    {
+        await using LoomTestStore test = new();
+        using IHost host = await StartAsync(test, new Cloud(), handlesVms: false);
+        JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
+
+        await jobs.EnqueueAsync(new CreateCluster("c7", ["a"]), new JobOptions { Id = "c7", MaxAttempts = 1 });
+
+        Assert.That(
+            (await jobs.WaitForCompletionAsync("c7").WaitAsync(Wait.Timeout))!.Info.Error,
+            Does.Contain("name the queue")
+        );
+        await host.StopAsync();
+    }
+
+    private static async Task<IHost> StartAsync(LoomTestStore test, Cloud cloud, bool handlesVms = true)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        LoomBuilder loom = builder
+            .Services.AddSingleton(cloud)
+            .AddLoom()
+            .AddJobHandler<Provisioner>()
+            .AddJobMiddleware<Around>();
+        _ = (handlesVms ? loom.AddJobHandler<VmBuilder>() : loom).Services.UseLoomTestStore(test);
+        IHost host = builder.Build();
+        await host.StartAsync();
+        return host;
+    }
+
+    private sealed record CreateCluster(string Id, string[] Nodes);
+
+    private sealed record CreateVm(string Node, string Subnet);
+
+    private sealed record Approval(string By);
+
+    private sealed record Cluster(string Subnet, string ApprovedBy);
+
+    private sealed class Provisioner(Cloud cloud) : IJobHandler<CreateCluster>
+    {
+        // sample: steps
+        public async Task RunAsync(CreateCluster order, JobContext job, CancellationToken ct)
+        {
+            string subnet = await job.StepAsync("network", ct => cloud.AddAsync(order.Id, ct), undo: cloud.DeleteAsync);
+            await Task.WhenAll(
+                order.Nodes.Select(node => job.CallChildAsync($"vm/{node}", new CreateVm(node, subnet)))
+            );
+            Approval approval = await job.WaitForSignalAsync<Approval>("approve", TimeSpan.FromDays(3));
+            await job.CompleteAsync(t => t.Put($"clusters/{order.Id}", new Cluster(subnet, approval.By)), ct);
+        }
+        // end
+    }
+
+    private sealed class VmBuilder(Cloud cloud) : IJobHandler<CreateVm>
+    {
+        public async Task RunAsync(CreateVm vm, JobContext job, CancellationToken cancellationToken)
+        {
+            // sample: commit
+            await job.StepAsync(
+                "create",
+                async ct =>
+                {
+                    await cloud.AddVmAsync(vm.Node, job.IdempotencyKey, ct);
+                    job.CommitWithStep(async t => await t.UpdateAsync<int>("machines", count => count + 1));
+                },
+                undo: async ct =>
+                {
+                    await cloud.DeleteAsync(vm.Node, ct);
+                    job.CommitWithStep(async t => await t.UpdateAsync<int>("machines", count => count - 1));
+                },
+                new StepOptions { MaxAttempts = 5, Timeout = TimeSpan.FromMinutes(10) }
+            );
+            // end
+        }
+    }
+
+    private sealed class Around(Cloud cloud) : IJobMiddleware, IDisposable
+    {
+        public async Task RunAsync(JobContext job, Func<Task> handler, CancellationToken cancellationToken)
+        {
+            cloud.Notes.Enqueue("before");
+            await handler();
+            cloud.Notes.Enqueue("after with " + string.Join(' ', cloud.Things.Keys));
+        }
+
+        public void Dispose() => cloud.Notes.Enqueue("disposed");
+    }
+
+    private sealed class Cloud
+    {
+        public ConcurrentDictionary<string, string> Things { get; } = [];
+
+        public ConcurrentQueue<string> Notes { get; } = [];
+
+        public async Task<string> AddAsync(string cluster, CancellationToken ct)
+        {
+            await AddVmAsync(cluster + "-net", "", ct);
+            return cluster + "-net";
+        }
+
+        public Task<string> AddVmAsync(string name, string key, CancellationToken ct) =>
+            Task.Run(() => Things[name] = key, ct);
+
+        public Task<bool> DeleteAsync(string name, CancellationToken ct) =>
+            Task.Run(() => Things.TryRemove(name, out _), ct);
+    }
+}

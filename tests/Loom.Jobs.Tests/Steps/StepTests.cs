@@ -1,0 +1,396 @@
+using Loom.TestSupport;
+using NUnit.Framework;
+using static System.TimeSpan;
+
+namespace Loom.Jobs.Tests.Steps;
+
+/// <summary>Goal: a step is recorded once, with its own attempts and result.</summary>
+public sealed class StepTests
+{
+    [Test]
+    public async Task A_finished_step_gives_its_result_after_a_takeover_and_commits_its_records_once()
+    {
+        await using StepQueue queue = new();
+        queue.Test.KillsWorkerAfterEachStep = true;
+        int runs = 0;
+        queue["main"] = async (job, _) =>
+        {
+            int sum = 0;
+            runs++;
+            foreach (int number in (int[])[1, 2, 3])
+            {
+                sum += await job.StepAsync($"add/{number}", async _ =>
+                {
+                    await queue.Note($"add {number}");
+                    job.CommitWithStep(async t => await t.UpdateAsync<int>("count", count => count + 1));
+                    return number;
+                });
+            }
+
+            job.SetResult(sum);
+        };
+
+        await queue.BeginAsync(new() { MaxAttempts = 1 });
+
+        Assert.That((await queue.EndAsync()).GetResult<int>(), Is.EqualTo(6));
+        Assert.That((queue.Notes, runs), Is.EqualTo(("add 1, add 2, add 3", 4)));
+        Assert.That(await queue.Test.Store.GetAsync<int>("count"), Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task The_first_run_gets_the_value_that_was_read_back()
+    {
+        await using StepQueue queue = new();
+        List<int> mine = [1];
+        queue["main"] = async (job, _) =>
+        {
+            List<int> list = await job.StepAsync("list", _ => Task.FromResult(mine));
+            (int, string) pair = await job.StepAsync("pair", _ => Task.FromResult((7, "x")));
+            string? none = await job.StepAsync("null", _ => Task.FromResult<string?>(null));
+            await queue.Note($"{ReferenceEquals(list, mine)} {list[0]} {pair} {none is null}");
+        };
+
+        await queue.BeginAsync();
+
+        Assert.That(queue.Notes, Is.EqualTo("False 1 (7, x) True"));
+    }
+
+    [Test]
+    public async Task The_timeline_shows_a_step_and_an_undo_that_run_for_long()
+    {
+        await using StepQueue queue = new();
+        using SemaphoreSlim ends = new(0);
+        queue["main"] = async (job, _) =>
+        {
+            await job.StepAsync("slow", ends.WaitAsync, ends.WaitAsync);
+            await queue.Fail(job, "next");
+        };
+        async Task<bool> ShowsAsync(JobState state, JobUndoState undo)
+        {
+            await queue.Test.AdvanceAsync(FromSeconds(1));
+            return (await queue.Jobs.ListStepsAsync(StepQueue.Id)).Any(step =>
+                (step.Name, step.State, step.UndoState) == ("slow", state, undo)
+            );
+        }
+
+        queue.Start();
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(() => ShowsAsync(JobState.Running, JobUndoState.Possible));
+        ends.Release();
+        await Wait.UntilAsync(() => ShowsAsync(JobState.Done, JobUndoState.Running));
+        ends.Release();
+
+        Assert.That((await queue.EndAsync()).Info.IsUndone);
+        Assert.That((await queue.Jobs.ListStepsAsync(StepQueue.Id))[0].Attempts, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_long_step_that_kills_its_workers_is_no_progress()
+    {
+        await using StepQueue queue = new();
+        int begun = 0;
+        queue["main"] = (job, _) =>
+            job.StepAsync("poison", ct => Task.Delay(Interlocked.Increment(ref begun) > 0 ? -1 : 0, ct));
+        await queue.EnqueueAsync(new() { MaxAttempts = 2 });
+        for (int death = 1; death <= 3; death++)
+        {
+            StepQueue.Worker worker = queue.Start();
+            await Wait.UntilAsync(async () =>
+            {
+                await queue.Test.AdvanceAsync(FromSeconds(2));
+                return begun == death;
+            });
+            await queue.Test.AdvanceAsync(FromSeconds(2));
+            await Wait.UntilAsync(async () => (await queue.Jobs.ListStepsAsync(StepQueue.Id)).Count == 1);
+            worker.Kill();
+        }
+
+        queue.Start();
+        await queue.Test.AdvanceAsync(FromMinutes(1));
+        Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(JobState.Dead));
+    }
+
+    [Test]
+    public async Task Attempts_belong_to_the_step_and_its_neighbour_runs_once()
+    {
+        await using StepQueue queue = new();
+        int tries = 0;
+        List<string> keys = [];
+        queue["main"] = (job, _) =>
+            Task.WhenAll(
+                job.StepAsync("once", _ => queue.Note(job.IdempotencyKey), options: new() { MaxAttempts = 1 }),
+                job.StepAsync("flaky", _ =>
+                {
+                    keys.Add(job.IdempotencyKey);
+                    return ++tries < 4 ? throw new IOException("busy") : Task.CompletedTask;
+                })
+            );
+
+        JobInfo done = await queue.BeginAsync(advance: FromMinutes(1));
+
+        Assert.That((done.State, done.Attempts, tries), Is.EqualTo((JobState.Done, 1, 4)));
+        Assert.That(keys.Distinct(), Has.Exactly(1).Items.And.None.EqualTo(queue.Notes));
+        Assert.That(queue.Notes, Has.Length.EqualTo(32));
+        JobStep flaky = (await queue.Jobs.ListStepsAsync(StepQueue.Id)).Single(step => step.Name == "flaky");
+        Assert.That((flaky.Attempts, flaky.EndedAt > flaky.StartedAt), Is.EqualTo((4, true)));
+    }
+
+    [Test]
+    public async Task A_step_over_its_time_limit_fails_and_one_that_may_fail_throws_in_each_run()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            try
+            {
+                await job.StepAsync(
+                    "hangs",
+                    ct => Task.WhenAll(queue.Note("hangs"), Task.Delay(Timeout.Infinite, ct)),
+                    options: new()
+                    {
+                        MaxAttempts = 1,
+                        Timeout = FromSeconds(2),
+                        MayFail = true,
+                    }
+                );
+            }
+            catch (StepFailedException failure) when (failure.Message.Contains("time limit", StringComparison.Ordinal))
+            {
+                await job.SleepAsync("pause", FromHours(1));
+                await queue.Step(job, "fallback");
+            }
+        };
+        queue.Start();
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(() => queue.Notes == "hangs");
+
+        await queue.Test.AdvanceAsync(FromSeconds(2));
+
+        Assert.That((await queue.RunAsync(FromHours(1))).State, Is.EqualTo(JobState.Done));
+        Assert.That(queue.Notes, Is.EqualTo("hangs, fallback"));
+    }
+
+    [Test]
+    public async Task A_new_version_adds_drops_and_reorders_steps_under_a_running_job()
+    {
+        await using StepQueue queue = new();
+        Func<JobContext, CancellationToken, Task> Version(params string[] steps) =>
+            async (job, _) =>
+            {
+                foreach (string step in steps)
+                {
+                    await (step == "wait" ? job.SleepAsync(step, FromDays(1)) : queue.Step(job, step));
+                }
+            };
+        queue["main"] = Version("a", "b", "c", "wait", "d");
+        await queue.BeginAsync();
+
+        queue["main"] = Version("new", "c", "a", "wait", "d");
+
+        Assert.That((await queue.RunAsync(FromDays(1))).State, Is.EqualTo(JobState.Done));
+        Assert.That(queue.Notes, Is.EqualTo("a, b, c, new, d"));
+    }
+
+    [Test]
+    public async Task Waiting_a_lost_claim_and_a_stop_run_no_catch_and_no_finally(
+        [Values("wait", "retry", "lost", "stop")] string way
+    )
+    {
+        await using StepQueue queue = new();
+        int tries = 0;
+        queue["main"] = async (job, _) =>
+        {
+            try
+            {
+                await (way == "wait" ? job.SleepAsync("ship", FromSeconds(9)) : job.StepAsync("ship", ShipAsync));
+            }
+            catch (Exception)
+            {
+                await queue.Note("refund");
+            }
+            finally
+            {
+                await queue.Note("finally");
+            }
+        };
+        Task ShipAsync(CancellationToken ct) =>
+            Interlocked.Increment(ref tries) > 1 ? Task.CompletedTask
+            : way == "retry" ? throw new IOException("busy")
+            : Task.Delay(Timeout.Infinite, ct);
+        StepQueue.Worker first = queue.Start(options => options.DrainTimeout = Zero);
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(() => way == "wait" || tries == 1);
+
+        if (way == "lost")
+        {
+            first.Process.Pause();
+        }
+
+        await (way == "stop" ? first.StopAsync() : Task.CompletedTask);
+        queue.Start();
+        await queue.RunAsync(FromSeconds(10));
+        await first.Process.ResumeAsync();
+        await first.StopAsync();
+
+        Assert.That((queue.Notes, (await queue.InfoAsync()).State), Is.EqualTo(("finally", JobState.Done)));
+    }
+
+    [Test]
+    public async Task A_worker_that_stops_records_the_step_that_runs_and_begins_no_other()
+    {
+        await using StepQueue queue = new();
+        StepQueue.Worker first = queue.Start();
+        queue["main"] = async (job, _) =>
+        {
+            await job.StepAsync("a", _ => Task.WhenAll(queue.Note("a"), first.Stop.CancelAsync()));
+            await queue.Step(job, "b");
+        };
+        await queue.EnqueueAsync(new() { MaxAttempts = 1 });
+        await first.Running.WaitAsync(Wait.Timeout);
+        Assert.That(queue.Notes, Is.EqualTo("a"));
+
+        queue.Start();
+
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "a, b")));
+    }
+
+    [Test]
+    public async Task A_branch_that_awaits_something_else_beside_a_wait_is_not_starved()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            Task<int> approval = job.WaitForSignalAsync<int>("approve", FromDays(3));
+            await Task.Delay(30, ct);
+            await job.StepAsync("ask", async _ => await queue.Jobs.SignalAsync(job.Id, "approve", 7, ct));
+            job.SetResult(await approval);
+        };
+        queue.Start();
+
+        await queue.EnqueueAsync();
+
+        Assert.That((await queue.EndAsync()).GetResult<int>(), Is.EqualTo(7));
+    }
+
+    [TestCase("twice", "the name 'b' twice")]
+    [TestCase("large", "does not fit into a request")]
+    [TestCase("unreadable", "cannot be stored")]
+    public async Task A_mistake_puts_the_job_aside_without_an_undo_and_a_mended_handler_goes_on(
+        string mistake,
+        string text
+    )
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "a");
+            await (
+                mistake switch
+                {
+                    "twice" => Task.WhenAll(job.SleepAsync("b", Zero), queue.Step(job, "b")),
+                    "large" => job.StepAsync("b", _ => Task.FromResult(new byte[3 << 20])),
+                    "unreadable" => job.StepAsync("b", _ => Task.FromResult(new Stack<int>([1, 2]))),
+                    _ => queue.Step(job, "b"),
+                }
+            );
+        };
+
+        JobInfo dead = await queue.BeginAsync();
+        Assert.That((dead.State, queue.Notes), Is.EqualTo((JobState.Dead, "a")));
+        Assert.That(dead.Error, Does.Contain(text).And.Contain("Nothing was undone"));
+
+        mistake = "none";
+        await queue.Jobs.RetryAsync(StepQueue.Id);
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "a, b")));
+    }
+
+    [Test]
+    public async Task A_step_cannot_wait_and_only_a_step_commits_with_a_step()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Note(
+                Assert.Throws<InvalidOperationException>(() => job.CommitWithStep(t => t.Put("k", 1)))!.GetType().Name
+            );
+            await job.StepAsync("outer", _ => job.SleepAsync("inner", Zero));
+        };
+
+        JobInfo dead = await queue.BeginAsync(new() { MaxAttempts = 1 });
+
+        Assert.That(dead.Error, Does.Contain("The step 'outer' cannot take a step, wait or end its job"));
+    }
+
+    [Test]
+    public async Task A_transaction_of_a_step_that_throws_fails_its_attempt()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = (job, _) => job.StepAsync("take", _ =>
+            {
+                job.CommitWithStep(async t =>
+                {
+                    if (await t.GetAsync("stock") is null)
+                    {
+                        throw new InvalidOperationException("sold out");
+                    }
+
+                    t.Put("taken", 1);
+                });
+                return queue.Note("try");
+            });
+        Assert.That((await queue.BeginAsync()).WaitsFor, Is.EqualTo("step 'take'"));
+
+        await queue.Test.Store.PutAsync("stock", 1);
+
+        Assert.That(
+            ((await queue.RunAsync(FromSeconds(1))).State, queue.Notes),
+            Is.EqualTo((JobState.Done, "try, try"))
+        );
+        Assert.That(await queue.Test.Store.GetAsync<int>("taken"), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_job_is_completed_only_after_a_step_that_its_handler_has_not_awaited([Values] bool callsComplete)
+    {
+        await using StepQueue queue = new();
+        int tries = 0;
+        queue["main"] = async (job, ct) =>
+        {
+            _ = job.StepAsync("mail", _ => ++tries < 3 ? throw new IOException("busy") : queue.Note("mail"));
+            await (callsComplete ? job.CompleteAsync(ct) : default);
+        };
+
+        Assert.That((await queue.BeginAsync()).State, Is.EqualTo(JobState.Waiting));
+        Assert.That(((await queue.RunAsync(FromMinutes(1))).State, queue.Notes), Is.EqualTo((JobState.Done, "mail")));
+    }
+
+    [Test]
+    public async Task A_worker_leaves_a_job_with_a_result_that_it_cannot_read_whole()
+    {
+        await using StepQueue queue = new();
+        async Task NewAsync(JobContext job, CancellationToken ct)
+        {
+            NewDisk disk = await job.StepAsync("disk", _ => Task.FromResult(new NewDisk("d", IsEncrypted: true)));
+            await job.SleepAsync("pause", FromHours(1));
+            await queue.Note($"{disk}");
+        }
+
+        queue["main"] = NewAsync;
+        await queue.BeginAsync(new() { MaxAttempts = 1 });
+        queue["main"] = async (job, _) =>
+            await queue.Note($"{await job.StepAsync("disk", _ => Task.FromResult(new OldDisk("e")))}");
+
+        JobInfo left = await queue.RunAsync(FromDays(1));
+        Assert.That((left.State, queue.Notes), Is.EqualTo((JobState.Waiting, "")));
+        Assert.That(left.Error, Does.Contain("IsEncrypted"));
+
+        queue["main"] = NewAsync;
+        queue.Start();
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+        Assert.That(queue.Notes, Does.Contain("IsEncrypted = True"));
+    }
+
+    private sealed record OldDisk(string Name);
+
+    private sealed record NewDisk(string Name, bool IsEncrypted);
+}

@@ -1,0 +1,398 @@
+using Loom.Store.Tests.Records;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static System.TimeSpan;
+using static Loom.Jobs.Tests.Steps.StepQueue;
+
+namespace Loom.Jobs.Tests.Steps;
+
+/// <summary>Goal: a job that waits costs its worker nothing, and no signal is lost or used twice.</summary>
+public sealed class WaitTests
+{
+    private static async Task AwaitApprovalAsync(JobContext job, CancellationToken ct) =>
+        job.SetResult(await job.WaitForSignalAsync<string>("approve", FromDays(3)));
+
+    [Test]
+    public async Task A_job_of_three_days_costs_a_test_a_few_writes_and_leaves_nothing()
+    {
+        await using StepQueue queue = new((job, _) => job.SleepAsync("pause", FromDays(3)));
+
+        JobInfo waiting = await queue.BeginAsync(advance: FromDays(3) - FromSeconds(1));
+        Assert.That((waiting.State, waiting.WaitsFor), Is.EqualTo((JobState.Waiting, "sleep 'pause'")));
+        JobInfo done = await queue.RunAsync(FromSeconds(1));
+
+        Assert.That((done.State, done.Attempts, done.EndedAt), Is.EqualTo((JobState.Done, 1, waiting.DueAt)));
+        Assert.That((await queue.Test.Store.GetInfoAsync()).Revision.Number, Is.LessThan(30));
+        await queue.Test.RunJobsAsync(FromHours(2));
+        Assert.That(queue.Keys, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_signal_before_the_wait_is_kept_the_first_value_stands_and_one_job_uses_it()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+        await queue.EnqueueAsync();
+        await queue.EnqueueAsync(id: "other");
+
+        await queue.Jobs.SignalAsync(Id, "approve", "declined");
+        await queue.Jobs.SignalAsync(Id, "approve", "declined");
+        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "approved"), "the first one stands");
+        queue.Start();
+        await queue.RunAsync();
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("declined"));
+        Assert.That((await queue.InfoAsync("other")).WaitsFor, Is.EqualTo("signal 'approve'"));
+        await queue.EnqueueAsync(new() { ReplaceExisting = true });
+        Assert.That(
+            (await queue.RunAsync()).WaitsFor,
+            Is.EqualTo("signal 'approve'"),
+            "nor does a later job with its id"
+        );
+    }
+
+    [Test]
+    public async Task A_handler_that_takes_a_timeout_for_its_signal_is_stopped_until_it_awaits_the_winner(
+        [Values] bool returns
+    )
+    {
+        await using StepQueue queue = new();
+        bool isMended = false;
+        queue["main"] = async (job, _) =>
+        {
+            await queue.Step(job, "charge");
+            await CatchAsync(job.WaitForSignalAsync<bool>("earlier", Zero));
+            Task winner = await Task.WhenAny(
+                job.WaitForSignalAsync<bool>("approve", FromDays(1)),
+                job.WaitForSignalAsync<bool>("withdraw", FromDays(1))
+            );
+            await (isMended ? winner : Task.CompletedTask);
+            await (returns ? Task.CompletedTask : queue.Step(job, "ship"));
+        };
+
+        JobInfo stopped = await queue.BeginAsync(advance: FromDays(1));
+        Assert.That((stopped.State, queue.Notes), Is.EqualTo((JobState.Dead, "charge")));
+        Assert.That(stopped.Error, Does.Contain("Await the winner"));
+        Assert.That(await queue.Jobs.PurgeAsync(JobState.Dead), Is.Zero, "it owes an undo");
+
+        isMended = true;
+        await queue.Jobs.RetryAsync(Id);
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "charge, undo charge")));
+    }
+
+    [Test]
+    public async Task A_branch_that_cancels_its_job_after_a_timeout_stops_the_other_branches()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            await queue.Step(job, "network");
+            await Task.WhenAll(InvoiceAsync(), ApprovalAsync());
+
+            async Task InvoiceAsync()
+            {
+                await job.SleepAsync("month", FromDays(30));
+                await queue.Step(job, "invoice");
+            }
+
+            async Task ApprovalAsync()
+            {
+                try
+                {
+                    await AwaitApprovalAsync(job, ct);
+                }
+                catch (StepFailedException)
+                {
+                    await queue.Jobs.CancelAsync(job.Id, ct);
+                }
+            }
+        };
+
+        await queue.BeginAsync(advance: FromDays(3));
+
+        Assert.That(
+            ((await queue.EndAsync()).Info.State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "network, undo network"))
+        );
+    }
+
+    [Test]
+    public async Task A_handler_goes_on_after_it_has_caught_the_first_of_two_timeouts()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            await CatchAsync(
+                Task.WhenAll(AwaitApprovalAsync(job, ct), job.WaitForSignalAsync<bool>("second", FromDays(4)))
+            );
+            await queue.Step(job, "escalate");
+        };
+
+        Assert.That((await queue.BeginAsync(advance: FromDays(4))).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task An_early_signal_that_cannot_be_read_is_replaced()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, ct) =>
+        {
+            await queue.Step(job, "a");
+            await queue.Step(job, "b");
+            await AwaitApprovalAsync(job, ct);
+        };
+        await queue.EnqueueAsync();
+        await queue.Jobs.SignalAsync(Id, "approve", 7);
+        queue.Start();
+        await queue.RunAsync();
+
+        await queue.Jobs.SignalAsync(Id, "approve", "yes");
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("yes"));
+    }
+
+    [Test]
+    public async Task The_timeout_of_a_loser_stops_nothing()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async (job, _) =>
+        {
+            await Task.WhenAny(
+                job.WaitForSignalAsync<bool>("hurry", FromDays(2)),
+                job.SleepAsync("usual", FromDays(1))
+            );
+            await job.SleepAsync("pause", FromDays(2));
+            await queue.Step(job, "ship");
+        };
+
+        Assert.That((await queue.BeginAsync(advance: FromDays(3))).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task A_wait_until_a_date_is_replayed_after_that_date()
+    {
+        await using StepQueue queue = new();
+        DateTimeOffset date = queue.Test.Time.GetUtcNow().AddDays(1);
+        queue["main"] = async (job, _) =>
+        {
+            await job.SleepAsync("until", date - queue.Test.Time.GetUtcNow());
+            await job.SleepAsync("pause", FromDays(1));
+        };
+
+        Assert.That((await queue.BeginAsync(advance: FromDays(2))).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task A_signal_that_cannot_be_read_is_replaced_unless_a_run_has_gone_on_from_it([Values] bool wasUsed)
+    {
+        static async Task AwaitNumberAsync(JobContext job, CancellationToken _)
+        {
+            await job.WaitForSignalAsync<int>("approve", FromDays(3));
+            await job.SleepAsync("pause", FromDays(1));
+        }
+
+        await using StepQueue queue = new(wasUsed ? AwaitNumberAsync : AwaitApprovalAsync);
+        await queue.BeginAsync();
+        await queue.Jobs.SignalAsync(Id, "approve", 7);
+        await queue.RunAsync();
+        queue["main"] = AwaitApprovalAsync;
+
+        string error = (await queue.RunAsync(FromDays(1))).Error!;
+
+        Assert.That(error.Contains("send the signal again", StringComparison.Ordinal), Is.EqualTo(!wasUsed), error);
+        if (wasUsed)
+        {
+            await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "the first one stands");
+            return;
+        }
+
+        await queue.Jobs.SignalAsync(Id, "approve", "yes");
+        JobDetails done = await queue.EndAsync();
+        Assert.That((done.GetResult<string>(), done.Info.Error), Is.EqualTo(("yes", (string?)null)));
+    }
+
+    [Test]
+    public async Task A_signal_right_before_a_write_of_the_worker_is_not_missed([Range(1, 3)] int write)
+    {
+        await using StepQueue queue = new();
+        using CancellationTokenSource stop = new();
+        int writes = 0;
+
+        // The worker claims the job, records its wait, and parks it.
+        ILoomReplica worker = OtherProcess.Of(queue.Test.Store, call =>
+        {
+            if (call == nameof(ILoomReplica.TransactAsync) && ++writes == write)
+            {
+                Shop.Outside(async () => await queue.Jobs.SignalAsync(Id, "approve", "yes"));
+            }
+        });
+        await queue.EnqueueAsync();
+
+        Task working = worker.Jobs("q").RunWorkerAsync(AwaitApprovalAsync, stop.Token);
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("yes"));
+        await stop.CancelAsync();
+        await working;
+    }
+
+    [Test]
+    public async Task A_signal_for_an_unknown_or_ended_job_or_after_its_timeout_is_refused()
+    {
+        await using StepQueue queue = new(
+            async (job, ct) =>
+            {
+                await Task.WhenAny(AwaitApprovalAsync(job, ct));
+                await job.SleepAsync("pause", FromDays(1));
+            }
+        );
+        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "no such job");
+
+        await queue.BeginAsync(advance: FromDays(3));
+        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "timed out");
+
+        Assert.That((await queue.RunAsync(FromDays(1))).State, Is.EqualTo(JobState.Done));
+        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "another", "yes"), "has ended");
+    }
+
+    [Test]
+    public async Task A_timeout_that_is_not_caught_fails_the_job_for_good_and_a_retry_waits_again()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+
+        JobInfo dead = await queue.BeginAsync(advance: FromDays(3));
+        Assert.That(dead.State, Is.EqualTo(JobState.Dead));
+        Assert.That(dead.Error, Does.Contain("No signal has come within 3.00:00:00"));
+
+        await queue.Jobs.RetryAsync(Id);
+        await queue.RunAsync(FromDays(2));
+        await queue.Jobs.SignalAsync(Id, "approve", "late");
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("late"));
+    }
+
+    [Test]
+    public async Task A_signal_and_a_cancel_commit_with_the_senders_records_or_not_at_all()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+        await queue.EnqueueAsync(id: "old");
+        await queue.BeginAsync();
+        async Task SendAsync(string id) =>
+            await queue.Test.Store.CommitAsync(t =>
+            {
+                t.Put("approved", id);
+                queue.Jobs.Cancel(t, "old");
+                queue.Jobs.Signal(t, id, "approve", "ann");
+                queue.Jobs.Signal(t, id, "comment", "fine");
+            });
+
+        await RefusedAsync(() => SendAsync("unknown"), "no such job");
+        Assert.That(
+            (queue.Test.Store.Get("approved"u8.ToArray()), (await queue.InfoAsync("old")).EndsAs),
+            Is.EqualTo((default(KeyValue), default(JobState?)))
+        );
+        await SendAsync(Id);
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("ann"));
+        Assert.That((await queue.EndAsync("old")).Info.State, Is.EqualTo(JobState.Cancelled));
+    }
+
+    [Test]
+    public async Task A_signal_reaches_a_job_whose_other_step_still_runs()
+    {
+        await using StepQueue queue = new();
+        TaskCompletionSource heard = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        queue["main"] = async (job, ct) =>
+        {
+            Task work = job.StepAsync("work", _ => heard.Task);
+            await AwaitApprovalAsync(job, ct);
+            heard.SetResult();
+            await work;
+        };
+        queue.Start();
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(async () => (await queue.Jobs.ListStepsAsync(Id)).Count == 1, "the wait has begun");
+
+        await queue.Jobs.SignalAsync(Id, "approve", "ann");
+
+        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("ann"));
+    }
+
+    [Test]
+    public async Task No_signal_is_lost_that_races_with_the_job_leaving_its_worker()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+        queue.Start();
+        queue.Start();
+
+        await Parallel.ForAsync(0, 300, async (number, ct) =>
+        {
+            await queue.EnqueueAsync(id: $"{number}");
+            for (int pause = number % 12; pause > 0; pause--)
+            {
+                await queue.Test.Store.PutAsync($"pause/{number}", pause, cancellationToken: ct);
+            }
+
+            await queue.Jobs.SignalAsync($"{number}", "approve", $"v{number}", ct);
+            Assert.That((await queue.EndAsync($"{number}")).GetResult<string>(), Is.EqualTo($"v{number}"));
+        });
+    }
+
+    [Test]
+    public async Task A_job_that_waits_has_no_place_and_no_share_of_a_limit_and_keeps_its_order()
+    {
+        await using StepQueue queue = new(AwaitApprovalAsync);
+        queue["plain"] = (job, _) => queue.Note(job.Id);
+        await queue.Jobs.SetConcurrencyLimitAsync(1);
+        StepQueue.Worker first = queue.Start(options => options.MaxConcurrency = 1);
+        JobOptions tenant = new() { ConcurrencyKey = "tenant" };
+        await queue.EnqueueAsync(tenant with { OrderKey = "c7" });
+        await queue.RunAsync();
+
+        await queue.EnqueueAsync(tenant with { OrderKey = "c7", Kind = "plain" }, "delete c7");
+        await queue.EnqueueAsync(tenant with { OrderKey = "c8", Kind = "plain" }, "create c8");
+        await queue.RunAsync();
+        await first.StopAsync();
+        queue.Start();
+        await queue.RunAsync();
+        Assert.That(queue.Notes, Is.EqualTo("create c8"));
+
+        await queue.Jobs.SignalAsync(Id, "approve", "ann");
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "create c8, delete c7")));
+    }
+
+    [Test]
+    public async Task The_worker_keeps_nothing_of_a_handler_that_waits()
+    {
+        await using StepQueue queue = new();
+        WeakReference? state = null;
+        queue["main"] = async (job, ct) =>
+        {
+            object own = new();
+            state = new(own);
+            await AwaitApprovalAsync(job, ct);
+            GC.KeepAlive(own);
+        };
+
+        await queue.BeginAsync();
+
+        await Wait.UntilAsync(() =>
+        {
+            GC.Collect();
+            return !state!.IsAlive;
+        });
+    }
+
+    private static async Task RefusedAsync(Func<Task> send, string why)
+    {
+        LoomException refusal = (await Assert.CatchAsync<LoomException>(async () => await send()))!;
+        Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.SignalRefused));
+        Assert.That(refusal.Message, Does.Contain(why));
+    }
+
+    private static async Task CatchAsync(Task waits)
+    {
+        try
+        {
+            await waits;
+        }
+        catch (StepFailedException) { }
+    }
+}

@@ -1,4 +1,0 @@
-namespace Loom.Store.Tests.Jobs;
-
-/// <summary>A payload for the tests that need none.</summary>
-internal sealed record Tick(int Number = 0);
