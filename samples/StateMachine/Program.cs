@@ -1,3 +1,4 @@
+using Loom;
 using Loom.Raft;
 using LoomSamples;
 

@@ -15,8 +15,8 @@ public static class LoomEndpointRouteBuilderExtensions
     /// application's. Until the store has users, every caller there can read and change all keys.
     /// </summary>
     /// <param name="routes">The application. Clients of gRPC cannot use a group with a prefix.</param>
-    /// <param name="storeName">The name given to <c>AddKeyedLoom</c>. Null for the store of <c>AddLoom</c>.</param>
-    /// <returns>Takes conventions for all these routes, such as <c>RequireAuthorization</c>.</returns>
+    /// <param name="storeName">The name given to <c>AddKeyedLoom</c>, or null for the store of <c>AddLoom</c>.</param>
+    /// <returns>A builder that applies conventions to all these routes, such as <c>RequireAuthorization</c>.</returns>
     /// <exception cref="InvalidOperationException">There is no such store, or it has no client endpoint.</exception>
     public static IEndpointConventionBuilder MapLoom(this IEndpointRouteBuilder routes, string? storeName = null)
     {
@@ -36,8 +36,8 @@ public static class LoomEndpointRouteBuilderExtensions
     /// from the moment that the host begins to stop.
     /// </summary>
     /// <param name="routes">The application, or a group with a prefix.</param>
-    /// <param name="storeName">The name given to <c>AddKeyedLoom</c>. Null for the store of <c>AddLoom</c>.</param>
-    /// <returns>Takes conventions for all these routes, such as <c>AllowAnonymous</c>.</returns>
+    /// <param name="storeName">The name given to <c>AddKeyedLoom</c>, or null for the store of <c>AddLoom</c>.</param>
+    /// <returns>A builder that applies conventions to all these routes, such as <c>AllowAnonymous</c>.</returns>
     /// <exception cref="InvalidOperationException">There is no such store.</exception>
     public static IEndpointConventionBuilder MapLoomProbes(this IEndpointRouteBuilder routes, string? storeName = null)
     {

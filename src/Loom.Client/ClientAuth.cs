@@ -9,7 +9,7 @@ namespace Loom.Client;
 /// <summary>The calls of <see cref="ILoomAuth"/>, by etcd's service. It knows no session, so no change is sent twice.</summary>
 internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
 {
-    public ValueTask<AuthStatus> StatusAsync(CancellationToken cancellationToken) =>
+    public Task<AuthStatus> GetStatusAsync(CancellationToken cancellationToken) =>
         ReadAsync(
             new Wire.AuthStatusRequest(),
             static (server, sent, options) => Of(server).AuthStatusAsync(sent, options),
@@ -22,7 +22,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> EnableAsync(CancellationToken cancellationToken) =>
+    public Task<Revision> EnableAsync(CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthEnableRequest(),
             static (server, sent, options) => Of(server).AuthEnableAsync(sent, options),
@@ -30,7 +30,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> DisableAsync(CancellationToken cancellationToken) =>
+    public Task<Revision> DisableAsync(CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthDisableRequest(),
             static (server, sent, options) => Of(server).AuthDisableAsync(sent, options),
@@ -38,11 +38,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public async ValueTask<AuthToken> AuthenticateAsync(
-        string user,
-        string password,
-        CancellationToken cancellationToken
-    )
+    public async Task<AuthToken> AuthenticateAsync(string user, string password, CancellationToken cancellationToken)
     {
         Wire.AuthenticateResponse response = await Credentials
             .AuthenticateAsync(calls.Core.Runner, calls.Begin(CallKind.Read, cancellationToken), user, password)
@@ -51,14 +47,14 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
     }
 
     /// <summary>The server takes the address of the client for the origin.</summary>
-    public ValueTask<AuthToken> AuthenticateAsync(
+    public Task<AuthToken> AuthenticateAsync(
         string user,
         string password,
         string origin,
         CancellationToken cancellationToken
     ) => AuthenticateAsync(user, password, cancellationToken);
 
-    public ValueTask<Revision> AddUserAsync(string name, string? password, CancellationToken cancellationToken) =>
+    public Task<Revision> AddUserAsync(string name, string? password, CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthUserAddRequest
             {
@@ -71,7 +67,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> DeleteUserAsync(string name, CancellationToken cancellationToken) =>
+    public Task<Revision> DeleteUserAsync(string name, CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthUserDeleteRequest { Name = name },
             static (server, sent, options) => Of(server).UserDeleteAsync(sent, options),
@@ -79,7 +75,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> ChangePasswordAsync(string name, string password, CancellationToken cancellationToken) =>
+    public Task<Revision> ChangePasswordAsync(string name, string password, CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthUserChangePasswordRequest { Name = name, Password = password },
             static (server, sent, options) => Of(server).UserChangePasswordAsync(sent, options),
@@ -87,7 +83,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> GrantRoleAsync(string user, string role, CancellationToken cancellationToken) =>
+    public Task<Revision> GrantRoleAsync(string user, string role, CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthUserGrantRoleRequest { User = user, Role = role },
             static (server, sent, options) => Of(server).UserGrantRoleAsync(sent, options),
@@ -95,7 +91,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> RevokeRoleAsync(string user, string role, CancellationToken cancellationToken) =>
+    public Task<Revision> RevokeRoleAsync(string user, string role, CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthUserRevokeRoleRequest { Name = user, Role = role },
             static (server, sent, options) => Of(server).UserRevokeRoleAsync(sent, options),
@@ -103,7 +99,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<AuthNames> GetUserAsync(string name, CancellationToken cancellationToken) =>
+    public Task<AuthNames> GetUserRolesAsync(string name, CancellationToken cancellationToken) =>
         ReadAsync(
             new Wire.AuthUserGetRequest { Name = name },
             static (server, sent, options) => Of(server).UserGetAsync(sent, options),
@@ -111,7 +107,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<AuthNames> ListUsersAsync(CancellationToken cancellationToken) =>
+    public Task<AuthNames> ListUsersAsync(CancellationToken cancellationToken) =>
         ReadAsync(
             new Wire.AuthUserListRequest(),
             static (server, sent, options) => Of(server).UserListAsync(sent, options),
@@ -119,7 +115,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> AddRoleAsync(string name, CancellationToken cancellationToken) =>
+    public Task<Revision> AddRoleAsync(string name, CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthRoleAddRequest { Name = name },
             static (server, sent, options) => Of(server).RoleAddAsync(sent, options),
@@ -127,7 +123,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> DeleteRoleAsync(string name, CancellationToken cancellationToken) =>
+    public Task<Revision> DeleteRoleAsync(string name, CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthRoleDeleteRequest { Role = name },
             static (server, sent, options) => Of(server).RoleDeleteAsync(sent, options),
@@ -135,7 +131,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> GrantPermissionAsync(
+    public Task<Revision> GrantPermissionAsync(
         string role,
         Permission permission,
         CancellationToken cancellationToken
@@ -147,11 +143,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<Revision> RevokePermissionAsync(
-        string role,
-        KeyRange range,
-        CancellationToken cancellationToken
-    ) =>
+    public Task<Revision> RevokePermissionAsync(string role, KeyRange range, CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthRoleRevokePermissionRequest
             {
@@ -164,7 +156,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<AuthPermissions> GetRoleAsync(string name, CancellationToken cancellationToken) =>
+    public Task<AuthPermissions> GetRolePermissionsAsync(string name, CancellationToken cancellationToken) =>
         ReadAsync(
             new Wire.AuthRoleGetRequest { Role = name },
             static (server, sent, options) => Of(server).RoleGetAsync(sent, options),
@@ -172,7 +164,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public ValueTask<AuthNames> ListRolesAsync(CancellationToken cancellationToken) =>
+    public Task<AuthNames> ListRolesAsync(CancellationToken cancellationToken) =>
         ReadAsync(
             new Wire.AuthRoleListRequest(),
             static (server, sent, options) => Of(server).RoleListAsync(sent, options),
@@ -180,12 +172,12 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             cancellationToken
         );
 
-    public async ValueTask<string?> RequireUserAsync(CancellationToken cancellationToken) =>
+    public async Task<string?> RequireUserAsync(CancellationToken cancellationToken) =>
         await IdentifyAsync(root: false, cancellationToken).ConfigureAwait(false) is { User: [_, ..] user }
             ? user
             : null;
 
-    public async ValueTask RequireRootAsync(CancellationToken cancellationToken) =>
+    public async Task RequireRootAsync(CancellationToken cancellationToken) =>
         await IdentifyAsync(root: true, cancellationToken).ConfigureAwait(false);
 
     private static Wire.Auth.AuthClient Of(ServerConnection server) => new(server.Invoker);
@@ -212,7 +204,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
             token
         );
 
-    private async ValueTask<T> ReadAsync<TRequest, TResponse, T>(
+    private async Task<T> ReadAsync<TRequest, TResponse, T>(
         TRequest request,
         Rpc<TRequest, TResponse> rpc,
         Func<TResponse, T> result,
@@ -221,7 +213,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         where TRequest : IMessage =>
         result(await calls.CallAsync(CallKind.Read, request, rpc, token).ConfigureAwait(false));
 
-    private async ValueTask<Revision> ChangeAsync<TRequest, TResponse>(
+    private async Task<Revision> ChangeAsync<TRequest, TResponse>(
         TRequest request,
         Rpc<TRequest, TResponse> rpc,
         Func<TResponse, Wire.ResponseHeader> header,

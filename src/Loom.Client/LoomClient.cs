@@ -227,19 +227,25 @@ public sealed class LoomClient : ILoomStore, IStoreView
         };
     }
 
-    /// <summary>Discards the history before a revision, on all members. Returns the current revision.</summary>
+    /// <summary>
+    /// Discards the history before a revision on all members, to free memory and disk space. Current values stay. Reads
+    /// and watches at an earlier revision fail afterwards. By default Loom compacts by itself, so few applications need
+    /// this call.
+    /// </summary>
     /// <param name="revision">The oldest revision that stays readable.</param>
-    /// <param name="physical">Wait until the client's server has freed the memory.</param>
-    /// <param name="cancellationToken">Stops the waiting, not the compaction.</param>
-    public async ValueTask<Revision> CompactAsync(
+    /// <param name="waitUntilFreed">Whether to wait until the server that the client calls has freed the memory (etcd's
+    /// <c>physical</c>). Disk space is reclaimed later in either case.</param>
+    /// <param name="cancellationToken">Stops the waiting. The compaction may still take place.</param>
+    /// <returns>The current revision of the store.</returns>
+    public async Task<Revision> CompactAsync(
         Revision revision,
-        bool physical = false,
+        bool waitUntilFreed = false,
         CancellationToken cancellationToken = default
     )
     {
         StoreWrite write = new()
         {
-            Compact = new() { Revision = revision.Number, Physical = physical },
+            Compact = new() { Revision = revision.Number, Physical = waitUntilFreed },
         };
         return new Revision((await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false)).Revision);
     }

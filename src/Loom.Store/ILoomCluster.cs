@@ -3,44 +3,51 @@ using Loom.Raft;
 namespace Loom.Administration;
 
 /// <summary>
-/// The members and the settings of the running cluster, and how they change. Any member takes the calls. Each returns
-/// when the change is committed and in force here; writes go on meanwhile. Cancelling a call stops the waiting, not the
-/// change.
+/// Lists and changes the members and the settings of a running cluster. Get it from <see cref="ILoomReplica.Cluster"/>
+/// on any member.
 /// </summary>
-/// <remarks>
-/// A change takes place in one step, however many members it concerns: the majorities of the voters before and after
-/// decide until it is committed. A call whose outcome is unknown may be made again, and never takes effect twice.
-/// If the first <see cref="AddAsync"/> or <see cref="RemoveAsync"/> took effect, the second is refused with
-/// <see cref="LoomErrorCode.InvalidMember"/>. <see cref="Members"/> then shows the result.
-/// Errors: <see cref="MembershipException"/> where the cluster refuses the change, with the reason; nothing is changed
-/// then. <see cref="LoomException"/> as for a write.
-/// Later versions may add members to this interface.
-/// </remarks>
+/// <remarks>A change returns when it is committed and in force on this member, and the cluster keeps serving writes
+/// meanwhile. It needs a quorum, and fails with a <see cref="LoomException"/> as a write does. Once authentication is
+/// enabled, only root may make changes.
+/// <para>You may repeat a call whose outcome is unknown, because it never takes effect twice. If the first
+/// <see cref="AddMemberAsync"/> or <see cref="RemoveMemberAsync"/> took effect, the second is refused, and
+/// <see cref="Members"/> shows the result.</para>
+/// <para>Only Loom implements this interface. In tests, use the package Loom.Testing.</para></remarks>
 public interface ILoomCluster
 {
-    /// <summary>The members as this replica knows them, sorted by id.</summary>
-    IReadOnlyList<Member> Members { get; }
+    /// <summary>
+    /// The members of the cluster as this replica knows them, sorted by id. Reading them needs no quorum.
+    /// </summary>
+    IReadOnlyList<LoomMember> Members { get; }
 
     /// <summary>
-    /// The token of the cluster, for <see cref="LoomOptions.ClusterToken"/> of a new member. It comes from the data
-    /// directory, so this member's options need not have it.
+    /// The token that a new member needs as its <see cref="LoomOptions.ClusterToken"/>. It is read from the data
+    /// directory, so the options of this member need not have it.
     /// </summary>
-    /// <exception cref="LoomException">PermissionDenied: users are enabled, and the caller is not root.</exception>
-    string Token { get; }
+    /// <exception cref="LoomException">PermissionDenied: authentication is enabled, and the caller is not root.
+    /// </exception>
+    string ClusterToken { get; }
 
     /// <summary>
-    /// Makes a place for a new member, and returns it. Then start the member with an empty data directory,
-    /// <see cref="LoomOptions.JoinOnly"/>, and a list that holds itself and an address of the cluster. It copies the
-    /// data, and then becomes a voter by itself.
+    /// The settings that can change while the cluster runs, such as the quota, as this replica knows them.
     /// </summary>
-    /// <param name="name">Its name, unique in the cluster. Empty: it brings its own.</param>
+    IReadOnlyList<ClusterSetting> Settings { get; }
+
+    /// <summary>
+    /// Registers a new member. Afterwards, start that member with an empty data directory,
+    /// <see cref="LoomOptions.JoinOnly"/>, and an <see cref="LoomOptions.InitialCluster"/> that lists itself and one
+    /// existing member. It then copies the data.
+    /// </summary>
+    /// <param name="name">The name of the member, unique in the cluster. If it is empty, the member reports its name
+    /// when it connects.</param>
     /// <param name="peerUrls">Where the other members reach it, such as <c>http://10.0.0.4:2380</c>.</param>
-    /// <param name="datacenter">Where it stands. Empty, the default: it says so itself.</param>
-    /// <param name="role"><see cref="MemberRole.Joining"/>, the default: it becomes a voter.
-    /// <see cref="MemberRole.Standby"/>: it serves reads and does not vote. <see cref="MemberRole.Learner"/>: it waits
-    /// for <see cref="PromoteAsync"/>.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
-    ValueTask<Member> AddAsync(
+    /// <param name="datacenter">Where it runs. By default the member reports that when it connects.</param>
+    /// <param name="role">By default <see cref="MemberRole.Joining"/>, which becomes a voter once it has the data. A
+    /// <see cref="MemberRole.Standby"/> or a <see cref="MemberRole.Learner"/> votes only after a promotion.</param>
+    /// <param name="cancellationToken">Stops the waiting. The change may still take effect.</param>
+    /// <returns>The new member, with its id. The call does not wait until that member runs.</returns>
+    /// <exception cref="MembershipException">The cluster refused the change, and nothing was changed. </exception>
+    Task<LoomMember> AddMemberAsync(
         string name,
         IReadOnlyList<string> peerUrls,
         string datacenter = "",
@@ -48,65 +55,75 @@ public interface ILoomCluster
         CancellationToken cancellationToken = default
     );
 
-    /// <summary>Makes a learner or a standby a voter. It must hold nearly all that the leader holds.</summary>
-    ValueTask PromoteAsync(MemberId member, CancellationToken cancellationToken = default);
-
-    /// <summary>Makes a voter a standby: it goes on serving reads, and does not count any more.</summary>
-    ValueTask DemoteAsync(MemberId member, CancellationToken cancellationToken = default);
+    /// <summary>Makes a learner or a standby a voter. It must have caught up with the leader.</summary>
+    /// <exception cref="MembershipException">The cluster refused the change, and nothing was changed. </exception>
+    Task PromoteMemberAsync(MemberId member, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Takes a member out. It learns of it and stops; its data directory cannot be used in this cluster any more. A
-    /// leader hands over leadership first.
+    /// Makes a voter a standby, which still serves reads but no longer votes. If the cluster would then survive fewer
+    /// failures, use <see cref="ChangeMembersAsync"/> with a reason.
     /// </summary>
-    ValueTask RemoveAsync(MemberId member, CancellationToken cancellationToken = default);
+    /// <exception cref="MembershipException">The cluster refused the change, and nothing was changed. </exception>
+    Task DemoteMemberAsync(MemberId member, CancellationToken cancellationToken = default);
 
-    /// <summary>Says where the other members reach a member from now on.</summary>
-    ValueTask UpdateAsync(
+    /// <summary>
+    /// Removes a member. It stops, and its data directory cannot be used in this cluster again. A leader transfers its
+    /// leadership first. If the cluster would then survive fewer failures, use <see cref="ChangeMembersAsync"/> with a
+    /// reason.
+    /// </summary>
+    /// <exception cref="MembershipException">The cluster refused the change, and nothing was changed. </exception>
+    Task RemoveMemberAsync(MemberId member, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Replaces the addresses at which the other members reach a member, for example after it has moved.
+    /// </summary>
+    /// <exception cref="MembershipException">The cluster refused the change, and nothing was changed. </exception>
+    Task UpdatePeerUrlsAsync(
         MemberId member,
         IReadOnlyList<string> peerUrls,
         CancellationToken cancellationToken = default
     );
 
     /// <summary>
-    /// Makes several changes in one step, such as a promotion and a removal, and returns the members then.
+    /// Changes several members atomically, for example to promote a standby and remove the voter that it replaces.
     /// </summary>
-    ValueTask<Configuration> ChangeAsync(MembershipChange change, CancellationToken cancellationToken = default);
+    /// <param name="changes">At least one change, and at most one for each member.</param>
+    /// <param name="acceptRisk">Your reason for a change after which the cluster survives fewer failures, or one
+    /// datacenter could acknowledge writes alone. Without a reason such a change is refused. The leader logs the
+    /// reason.</param>
+    /// <param name="cancellationToken">Stops the waiting. The change may still take effect.</param>
+    /// <returns>The members after the changes, sorted by id.</returns>
+    /// <exception cref="MembershipException">The cluster refused the change, and nothing was changed. </exception>
+    Task<IReadOnlyList<LoomMember>> ChangeMembersAsync(
+        IReadOnlyList<MemberChange> changes,
+        string? acceptRisk = null,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>
-    /// What a change would lead to, as far as this member knows: the members then, and what could be lost. Nothing is
-    /// changed.
+    /// Returns what <see cref="ChangeMembersAsync"/> would lead to, and changes nothing (a dry run). It uses only what
+    /// this member knows, so the leader may still refuse the changes.
     /// </summary>
-    /// <exception cref="MembershipException">The cluster would refuse the change.</exception>
-    MembershipPreview Preview(MembershipChange change);
-
-    /// <summary>The settings of the cluster as this replica knows them. The options gave them their first values.</summary>
-    IReadOnlyList<ClusterSetting> Settings { get; }
+    /// <exception cref="MembershipException">The cluster would refuse the changes.</exception>
+    /// <exception cref="LoomException">NoQuorum: this member has no contact with a leader. </exception>
+    MemberChangePreview PreviewMemberChanges(IReadOnlyList<MemberChange> changes, string? acceptRisk = null);
 
     /// <summary>
-    /// Changes a setting for all members. The value is in the log, so it outlives restarts and overrules the members'
-    /// options. A lower quota or a shorter history drops history for good: see <see cref="PreviewSettingAsync"/> first.
-    /// A higher "feature-level" ends an upgrade, and the way back to the older version.
+    /// Changes a setting for all members. The new value outlasts restarts, and overrules the options of the members. A
+    /// lower quota or a shorter history drops history for good, so call <see cref="PreviewSettingAsync"/> first. After
+    /// a rise of "feature-level", the older version of Loom can no longer run in this cluster.
     /// </summary>
     /// <param name="name">A <see cref="ClusterSetting.Name"/>, such as "quota".</param>
-    /// <param name="value">As <see cref="ClusterSetting.Allowed"/> says, such as "8GiB".</param>
-    /// <param name="acceptRisk">A placement goal with which less may be lost is refused without a reason. So is one with
-    /// which one datacenter could acknowledge writes alone. The reason goes into the log of the leader.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong. PermissionDenied: users are
-    /// enabled, and the caller is not root.</exception>
-    /// <exception cref="MembershipException">The cluster refuses the placement goal, or the feature level.</exception>
-    ValueTask<SettingChange> ChangeSettingAsync(
-        string name,
-        string value,
-        string? acceptRisk = null,
-        CancellationToken cancellationToken = default
-    );
-
-    /// <summary>What <see cref="ChangeSettingAsync"/> would do, as far as this member knows. Nothing is changed.</summary>
-    /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong. NoQuorum: this member hears no
-    /// leader.</exception>
-    /// <exception cref="MembershipException">The cluster would refuse the change.</exception>
-    ValueTask<SettingChange> PreviewSettingAsync(
+    /// <param name="value">One of <see cref="ClusterSetting.AllowedValues"/>, such as "8GiB".</param>
+    /// <param name="acceptRisk">Your reason for a change after which the cluster survives fewer failures, or one
+    /// datacenter could acknowledge writes alone. Without a reason such a change is refused. The leader logs the
+    /// reason.</param>
+    /// <param name="cancellationToken">Stops the waiting. The change may still take effect.</param>
+    /// <returns>The old value, the new value, and the effect of the change.</returns>
+    /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong. PermissionDenied: authentication
+    /// is enabled, and the caller is not root.</exception>
+    /// <exception cref="MembershipException">The cluster refused the placement goal or the feature level. </exception>
+    Task<SettingChange> ChangeSettingAsync(
         string name,
         string value,
         string? acceptRisk = null,
@@ -114,9 +131,32 @@ public interface ILoomCluster
     );
 
     /// <summary>
-    /// Hands leadership to another voter: the one with this id, or by default the one that holds most of the log. Only
-    /// on the leader. Completes when another member leads; fails when it did not come to that within
-    /// <see cref="LoomOptions.RequestTimeout"/>. Cancelling stops the waiting, not the hand-over.
+    /// Returns what <see cref="ChangeSettingAsync"/> would do as far as this member knows, and changes nothing (a dry
+    /// run).
     /// </summary>
-    ValueTask TransferLeadershipAsync(MemberId target = default, CancellationToken cancellationToken = default);
+    /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong. NoQuorum: this member has no
+    /// contact with a leader.</exception>
+    /// <exception cref="MembershipException">The cluster would refuse the change. </exception>
+    Task<SettingChange> PreviewSettingAsync(
+        string name,
+        string value,
+        string? acceptRisk = null,
+        CancellationToken cancellationToken = default
+    );
+
+    /// <summary>
+    /// Makes another voter the leader, and completes when that has happened. Call it on the leader
+    /// (<see cref="LoomStatus.IsLeader"/>).
+    /// </summary>
+    /// <param name="target">The voter that is to lead. By default it is the voter that is most up to date.</param>
+    /// <param name="cancellationToken">Stops the waiting. The transfer may still take place.</param>
+    /// <exception cref="LoomException">This member is not the leader, or no other member took over within
+    /// <see cref="LoomOptions.RequestTimeout"/>. </exception>
+    Task TransferLeadershipAsync(MemberId target = default, CancellationToken cancellationToken = default);
+
+    /// <summary><see cref="ChangeMembersAsync"/> in the types of the engine, for Loom's own server.</summary>
+    internal Task<Configuration> ChangeAsync(MembershipChange change, CancellationToken cancellationToken = default);
+
+    /// <summary><see cref="PreviewMemberChanges"/> in the types of the engine, for Loom's own server.</summary>
+    internal MembershipPreview Preview(MembershipChange change);
 }

@@ -1,32 +1,39 @@
 namespace Loom.Administration;
 
-/// <summary>What happened in the cluster: its events, who changed what, and where the time of writes went.</summary>
-/// <remarks>Later versions may add members to this interface.</remarks>
+/// <summary>
+/// Shows what happened in the cluster, who changed what, and why writes were slow. Get it from
+/// <see cref="ILoomReplica.Diagnostics"/>.
+/// </summary>
+/// <remarks>Only Loom implements this interface. In tests, use the package Loom.Testing.</remarks>
 public interface ILoomDiagnostics
 {
     /// <summary>
-    /// The notable events of all members, the oldest first: elections, lost members, snapshots, alarms, starts, stops,
-    /// warnings and errors. Each member keeps up to 1,000, also over a restart. The call needs no quorum. The events of a
-    /// member that does not respond within two seconds are missing. A store of Loom.Testing has no events.
+    /// Returns the notable events of all members, the oldest first: elections, lost members, snapshots, alarms, starts,
+    /// stops, warnings and errors. Each member keeps up to 1,000, also over a restart. The call needs no quorum, and
+    /// leaves out a member that does not respond within two seconds. A store of Loom.Testing has no events.
     /// </summary>
-    /// <param name="since">Earlier events are left out. Each member compares it with its own clock.</param>
+    /// <param name="since">Earlier events are left out. Each member compares this time with its own clock.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="LoomException">PermissionDenied: users are enabled, and the caller is not root.</exception>
-    Task<IReadOnlyList<LoomEvent>> EventsAsync(DateTimeOffset since, CancellationToken cancellationToken = default);
+    /// <exception cref="LoomException">PermissionDenied: authentication is enabled, and the caller is not
+    /// root.</exception>
+    Task<IReadOnlyList<LoomEvent>> GetEventsAsync(DateTimeOffset since, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Who changed what: one record for each committed change, in the order of the commits, from the audit feed of this
-    /// member. Where the member may lack changes, a record with <see cref="AuditRecord.IsGap"/> says so. To go on later,
-    /// on any member, pass the last <see cref="AuditRecord.Cursor"/> as <see cref="AuditQuery.After"/>.
+    /// Reads the audit feed of this member, which says who changed what: one record for each committed change, in the
+    /// order of the commits. Where the member may lack changes, a record with <see cref="AuditRecord.IsGap"/> says so.
+    /// To resume later on any member, pass the last <see cref="AuditRecord.Cursor"/> as
+    /// <see cref="AuditQuery.AfterCursor"/>.
     /// </summary>
-    /// <param name="query">Default null: all that this member keeps.</param>
+    /// <param name="query">Which records to read. By default these are all that this member keeps.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
-    /// <exception cref="LoomException">
-    /// While reading. InvalidRequest: <see cref="LoomOptions.AuditRetentionBytes"/> is 0, or the cursor is not valid.
-    /// PermissionDenied: users are enabled, and the caller is not root, or no longer. NoQuorum: see
-    /// <see cref="AuditQuery.Local"/>. Stopped or Failed: go on at another member.
-    /// </exception>
-    IAsyncEnumerable<AuditRecord> AuditAsync(AuditQuery? query = null, CancellationToken cancellationToken = default);
+    /// <exception cref="LoomException">Thrown during the enumeration. InvalidRequest:
+    /// <see cref="LoomOptions.AuditRetentionBytes"/> is 0, or the cursor is not valid. PermissionDenied: authentication
+    /// is enabled, and the caller is not root. NoQuorum: see <see cref="AuditQuery.LocalOnly"/>. Stopped or
+    /// MemberFailed: resume on another member.</exception>
+    IAsyncEnumerable<AuditRecord> ReadAuditAsync(
+        AuditQuery? query = null,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>
     /// Records the writes that the calling code makes on this member, until the result is disposed of. That includes the
@@ -37,23 +44,27 @@ public interface ILoomDiagnostics
     /// <code>
     /// using WriteRecorder recorder = store.Diagnostics.RecordWrites();
     /// await store.PutAsync(key, value);
-    /// WriteReport report = (await recorder.ReportsAsync()).Single();
+    /// WriteReport report = (await recorder.GetReportsAsync()).Single();
     /// </code>
     /// </example>
     WriteRecorder RecordWrites();
 
     /// <summary>
-    /// The slowest writes of all members, the slowest first. Each member keeps its five slowest writes of each minute for
-    /// an hour, in memory. The call needs no quorum, and waits at most three seconds for a member.
-    /// When users are enabled, only root gets the keys.
+    /// Returns the slowest recent writes of all members, with the cause of each, as <c>loom why</c> does. Each member
+    /// keeps its five slowest writes of each minute for an hour, in memory. The call needs no quorum, and waits at most
+    /// three seconds for a member. Once authentication is enabled, only root sees the keys.
     /// </summary>
-    /// <param name="count">How many writes at most: 1 to 100.</param>
-    /// <param name="within">How far to look back: more than zero, and at most the default of one hour.</param>
+    /// <param name="count">The most writes to return, from 1 to 100.</param>
+    /// <param name="within">How far to look back. The default and the maximum is one hour.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken, NotInitialized.</exception>
-    Task<SlowWrites> SlowestWritesAsync(
+    /// <exception cref="LoomException">AuthenticationRequired or InvalidToken: the caller is no known user.
+    /// NotInitialized: this replica has no data yet.</exception>
+    Task<SlowWrites> GetSlowestWritesAsync(
         int count = 10,
         TimeSpan? within = null,
         CancellationToken cancellationToken = default
     );
+
+    /// <summary>No other assembly can implement this member, so Loom can add members to the interface.</summary>
+    internal void OnlyLoomImplementsThis();
 }

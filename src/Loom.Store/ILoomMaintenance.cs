@@ -1,48 +1,67 @@
-using Loom.Raft;
-
 namespace Loom.Administration;
 
 /// <summary>
-/// An operator's calls: compaction, hashes, alarms and backups. "This replica" is the member that serves the call.
+/// Compacts history, compares copies of the data, manages alarms and takes backups. Get it from
+/// <see cref="ILoomReplica.Maintenance"/>.
 /// </summary>
-/// <remarks>Errors are those of <see cref="ILoomStore"/>. Later versions may add members to this interface.</remarks>
+/// <remarks>The calls fail with a <see cref="LoomException"/>, as those of <see cref="ILoomStore"/> do. Once
+/// authentication is enabled, only root may make them. Only Loom implements this interface. In tests, use the package
+/// Loom.Testing.</remarks>
 public interface ILoomMaintenance
 {
     /// <summary>
-    /// Discards history up to a revision, as etcd's Compact. With <paramref name="physical"/> it waits until this
-    /// replica's index has let go of it, so that its memory is free. Disk space comes back later, in the background.
-    /// Returns the current revision.
+    /// Discards the history before a revision on all members, to free memory and disk space. Current values stay. Reads
+    /// and watches at an earlier revision fail afterwards. By default Loom compacts by itself, so few applications need
+    /// this call.
     /// </summary>
-    ValueTask<Revision> CompactAsync(
+    /// <param name="revision">The oldest revision that stays readable.</param>
+    /// <param name="waitUntilFreed">Whether to wait until this replica has freed the memory (etcd's <c>physical</c>).
+    /// Disk space is reclaimed later in either case.</param>
+    /// <param name="cancellationToken">Stops the waiting. The compaction may still take place.</param>
+    /// <returns>The current revision of the store. </returns>
+    Task<Revision> CompactAsync(
         Revision revision,
-        bool physical = false,
+        bool waitUntilFreed = false,
         CancellationToken cancellationToken = default
     );
 
     /// <summary>
-    /// etcd's HashKV over the history at a revision (0 = current), bit-identical to etcd's for the same history. It
-    /// reads every record of this replica: one is computed at a time, others wait. Cancelling stops it, waiting or
-    /// under way.
+    /// Computes a checksum of this replica's keys and their history, to compare with that of another member or with
+    /// etcd's HashKV. It reads all data, so a replica computes one at a time and further calls wait.
     /// </summary>
-    ValueTask<HashResult> HashAsync(Revision revision = default, CancellationToken cancellationToken = default);
+    /// <param name="revision">The newest revision to include. By default it is the current one.</param>
+    /// <param name="cancellationToken">Stops the waiting and the computation. </param>
+    Task<HashResult> ComputeHashAsync(Revision revision = default, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Raises an alarm of a member, as an operator does: it stays until <see cref="DisarmAlarmAsync"/>, whatever
-    /// becomes of its cause. One that is active already stays as it is.
-    /// The active ones are in <see cref="LoomStatus.Alarms"/>. Admitted whatever alarm is active.
+    /// Raises an alarm by hand, for example <see cref="AlarmKind.NoSpace"/> to stop all puts. It stays in
+    /// <see cref="LoomStatus.Alarms"/> until <see cref="DisarmAlarmAsync"/>. If that alarm is already active, nothing
+    /// changes.
     /// </summary>
-    /// <returns>The alarm as it is active now.</returns>
-    ValueTask<Alarm?> RaiseAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
+    /// <returns>The alarm that is now active. </returns>
+    Task<Alarm> RaiseAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
 
-    /// <summary>Disarms an alarm. If its cause is still there, the member raises it again.</summary>
-    /// <returns>The alarm that was active; null if there was none.</returns>
-    ValueTask<Alarm?> DisarmAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
+    /// <summary>Clears an alarm. If its cause is still there, the member raises it again.</summary>
+    /// <returns>The alarm that was cleared, or null if it was not active. </returns>
+    Task<Alarm?> DisarmAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Begins a backup of this replica: everything that it has applied, at one revision, while it goes on. With
-    /// <see cref="ILoomStore.ReadBarrierAsync"/> before it, everything that was acknowledged until then is in it; without a quorum
-    /// a member still gives what it has. Two at a time (Overloaded). Copy the stream to its end, and verify what was
-    /// kept: <c>LoomBackup</c>.
+    /// Opens a stream with a backup of all that this replica has applied, at one revision, while writes go on. It works
+    /// without a quorum. To include every write that was acknowledged so far, call
+    /// <see cref="ILoomStore.ReadBarrierAsync"/> first.
     /// </summary>
-    ValueTask<Stream> OpenBackupAsync(CancellationToken cancellationToken = default);
+    /// <returns>The backup. Read it to its end and dispose of it. <c>LoomBackup</c> saves and verifies such a
+    /// stream.</returns>
+    /// <exception cref="LoomException">Overloaded: two backups of this replica are already open. </exception>
+    Task<Stream> OpenBackupAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Raises or disarms an alarm, as the one call of etcd's API does.</summary>
+    /// <returns>The alarm that is now active, or the one that was disarmed, or null if there was none to disarm.
+    /// </returns>
+    internal Task<Alarm?> SetAlarmAsync(
+        AlarmKind kind,
+        MemberId member,
+        bool isActive,
+        CancellationToken cancellationToken
+    );
 }

@@ -1,25 +1,25 @@
 namespace Loom;
 
 /// <summary>
-/// A replica in this process, with the calls of an operator. Every member of the cluster, standbys too,
-/// takes writes and serves reads in every mode.
+/// A store whose data is in this process. Beyond <see cref="ILoomStore"/>, it has synchronous local reads, a status,
+/// and the calls of an operator. Every replica accepts writes and serves reads, whether or not it is the leader.
 /// </summary>
-/// <remarks><see cref="Status"/> can still be read after the store was disposed of. Later versions may add members to this interface.</remarks>
+/// <remarks>Only Loom implements this interface. In tests, use the package Loom.Testing.</remarks>
 public interface ILoomReplica : ILoomLocalStore
 {
-    /// <summary>The state of this replica at one moment. It needs no permission.</summary>
+    /// <summary>
+    /// The current state of this replica, such as its role, its leader and its size. Reading it needs no quorum and no
+    /// permission, and also works after the store was disposed of.
+    /// </summary>
     LoomStatus Status { get; }
 
-    /// <summary>The members of the cluster, and how they change.</summary>
+    /// <summary>Lists and changes the members and the settings of the cluster.</summary>
     ILoomCluster Cluster { get; }
 
-    /// <inheritdoc cref="ILoomStore.Auth"/>
-    new ILoomReplicaAuth Auth { get; }
-
-    /// <summary>Compaction, hashes, alarms and backups.</summary>
+    /// <summary>Compacts history, compares copies of the data, manages alarms and takes backups.</summary>
     ILoomMaintenance Maintenance { get; }
 
-    /// <summary>Events, the audit feed, and where the time of writes went.</summary>
+    /// <summary>Shows what happened in the cluster, who changed what, and why writes were slow.</summary>
     ILoomDiagnostics Diagnostics { get; }
 
     /// <inheritdoc cref="ILoomStore.As"/>

@@ -9,7 +9,7 @@ using Loom.Store.State;
 namespace Loom.Administration;
 
 /// <summary>The calls of <see cref="ILoomAuth"/> for one caller.</summary>
-internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
+internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
 {
     private const int MaxTries = 8;
     private const string Letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -18,7 +18,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
     private readonly LoomStateMachine machine = access.Replica.Machine;
     private readonly PasswordHashes passwords = access.Passwords;
 
-    public async ValueTask<AuthStatus> StatusAsync(CancellationToken cancellationToken = default)
+    public async Task<AuthStatus> GetStatusAsync(CancellationToken cancellationToken = default)
     {
         (AuthState auth, Revision revision) = await ReadAsync(static (_, user) => user.IsRoot, cancellationToken)
             .ConfigureAwait(false);
@@ -30,7 +30,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
         };
     }
 
-    public async ValueTask<Revision> EnableAsync(CancellationToken cancellationToken = default)
+    public async Task<Revision> EnableAsync(CancellationToken cancellationToken = default)
     {
         if (!access.Trusts)
         {
@@ -44,16 +44,16 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
         return await ChangeAsync(new AuthSwitchCommand(Enables: true), cancellationToken).ConfigureAwait(false);
     }
 
-    public ValueTask<Revision> DisableAsync(CancellationToken cancellationToken = default) =>
+    public Task<Revision> DisableAsync(CancellationToken cancellationToken = default) =>
         ChangeAsync(new AuthSwitchCommand(Enables: false), cancellationToken);
 
-    public ValueTask<AuthToken> AuthenticateAsync(
+    public Task<AuthToken> AuthenticateAsync(
         string user,
         string password,
         CancellationToken cancellationToken = default
     ) => AuthenticateAsync(user, password, "", cancellationToken);
 
-    public async ValueTask<AuthToken> AuthenticateAsync(
+    public async Task<AuthToken> AuthenticateAsync(
         string user,
         string password,
         string origin,
@@ -91,7 +91,12 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
         }
     }
 
-    public async ValueTask<AuthStatus> CheckPasswordAsync(
+    /// <summary>
+    /// Checks a password without issuing a token, for a server that signs tokens of its own. The auth revision of the
+    /// result belongs into such a token (<see cref="LoomIdentity.FromUser(string, long)"/>). The parameters and errors
+    /// are those of a login.
+    /// </summary>
+    public async Task<AuthStatus> CheckPasswordAsync(
         string user,
         string password,
         string origin,
@@ -102,7 +107,13 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
         return await CheckPasswordLocallyAsync(user, password, origin, cancellationToken).ConfigureAwait(false);
     }
 
-    public async ValueTask<AuthStatus> CheckPasswordLocallyAsync(
+    /// <summary>
+    /// As <see cref="CheckPasswordAsync"/>, by what this replica has applied. It needs no quorum, so it accepts a
+    /// password that was changed elsewhere meanwhile. An identity with the returned auth revision ends when this
+    /// replica applies that change. So it never writes, and never reads a key, after the change.
+    /// </summary>
+    /// <exception cref="LoomException">Also NotInitialized: this member has no data yet.</exception>
+    public async Task<AuthStatus> CheckPasswordLocallyAsync(
         string user,
         string password,
         string origin,
@@ -123,7 +134,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
         };
     }
 
-    public async ValueTask<Revision> AddUserAsync(
+    public async Task<Revision> AddUserAsync(
         string name,
         string? password,
         CancellationToken cancellationToken = default
@@ -135,10 +146,10 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
             .ConfigureAwait(false);
     }
 
-    public ValueTask<Revision> DeleteUserAsync(string name, CancellationToken cancellationToken = default) =>
+    public Task<Revision> DeleteUserAsync(string name, CancellationToken cancellationToken = default) =>
         ChangeAsync(new UserDeleteCommand(Given(name)), cancellationToken);
 
-    public async ValueTask<Revision> ChangePasswordAsync(
+    public async Task<Revision> ChangePasswordAsync(
         string name,
         string password,
         CancellationToken cancellationToken = default
@@ -150,19 +161,13 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
         return await ChangeAsync(new UserPasswordCommand(name, hash), cancellationToken).ConfigureAwait(false);
     }
 
-    public ValueTask<Revision> GrantRoleAsync(
-        string user,
-        string role,
-        CancellationToken cancellationToken = default
-    ) => ChangeAsync(new UserRoleCommand(Grants: true, Given(user), Given(role)), cancellationToken);
+    public Task<Revision> GrantRoleAsync(string user, string role, CancellationToken cancellationToken = default) =>
+        ChangeAsync(new UserRoleCommand(Grants: true, Given(user), Given(role)), cancellationToken);
 
-    public ValueTask<Revision> RevokeRoleAsync(
-        string user,
-        string role,
-        CancellationToken cancellationToken = default
-    ) => ChangeAsync(new UserRoleCommand(Grants: false, Given(user), Given(role)), cancellationToken);
+    public Task<Revision> RevokeRoleAsync(string user, string role, CancellationToken cancellationToken = default) =>
+        ChangeAsync(new UserRoleCommand(Grants: false, Given(user), Given(role)), cancellationToken);
 
-    public async ValueTask<AuthNames> GetUserAsync(string name, CancellationToken cancellationToken = default)
+    public async Task<AuthNames> GetUserRolesAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
         (AuthState auth, Revision revision) = await ReadAsync(
@@ -175,20 +180,20 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
             : throw Refusals.ToException(LoomErrorCode.UserNotFound);
     }
 
-    public async ValueTask<AuthNames> ListUsersAsync(CancellationToken cancellationToken = default)
+    public async Task<AuthNames> ListUsersAsync(CancellationToken cancellationToken = default)
     {
         (AuthState auth, Revision revision) = await ReadAsync(static (_, user) => user.IsRoot, cancellationToken)
             .ConfigureAwait(false);
         return new AuthNames(revision, [.. auth.Users.Select(user => user.Name)]);
     }
 
-    public ValueTask<Revision> AddRoleAsync(string name, CancellationToken cancellationToken = default) =>
+    public Task<Revision> AddRoleAsync(string name, CancellationToken cancellationToken = default) =>
         ChangeAsync(new RoleCommand(Adds: true, Given(name)), cancellationToken);
 
-    public ValueTask<Revision> DeleteRoleAsync(string name, CancellationToken cancellationToken = default) =>
+    public Task<Revision> DeleteRoleAsync(string name, CancellationToken cancellationToken = default) =>
         ChangeAsync(new RoleCommand(Adds: false, Given(name)), cancellationToken);
 
-    public ValueTask<Revision> GrantPermissionAsync(
+    public Task<Revision> GrantPermissionAsync(
         string role,
         Permission permission,
         CancellationToken cancellationToken = default
@@ -198,7 +203,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
         return ChangeAsync(new RolePermissionCommand(Grants: true, Given(role), permission), cancellationToken);
     }
 
-    public ValueTask<Revision> RevokePermissionAsync(
+    public Task<Revision> RevokePermissionAsync(
         string role,
         KeyRange range,
         CancellationToken cancellationToken = default
@@ -208,7 +213,10 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
             cancellationToken
         );
 
-    public async ValueTask<AuthPermissions> GetRoleAsync(string name, CancellationToken cancellationToken = default)
+    public async Task<AuthPermissions> GetRolePermissionsAsync(
+        string name,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(name);
         (AuthState auth, Revision revision) = await ReadAsync(
@@ -221,14 +229,14 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
             : throw Refusals.ToException(LoomErrorCode.RoleNotFound);
     }
 
-    public async ValueTask<AuthNames> ListRolesAsync(CancellationToken cancellationToken = default)
+    public async Task<AuthNames> ListRolesAsync(CancellationToken cancellationToken = default)
     {
         (AuthState auth, Revision revision) = await ReadAsync(static (_, user) => user.IsRoot, cancellationToken)
             .ConfigureAwait(false);
         return new AuthNames(revision, [.. auth.Roles.Select(role => role.Name)]);
     }
 
-    public async ValueTask<string?> RequireUserAsync(CancellationToken cancellationToken = default)
+    public async Task<string?> RequireUserAsync(CancellationToken cancellationToken = default)
     {
         await access.WaitAsync(ReadConsistency.Local, cancellationToken).ConfigureAwait(false);
         access.RequireState();
@@ -236,10 +244,10 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
         return access.NameIn(access.Auth.State);
     }
 
-    public ValueTask RequireRootAsync(CancellationToken cancellationToken = default) =>
-        access.RequireRootAsync(cancellationToken);
+    public Task RequireRootAsync(CancellationToken cancellationToken = default) =>
+        access.RequireRootAsync(cancellationToken).AsTask();
 
-    private async ValueTask<Revision> ChangeAsync(AuthCommand command, CancellationToken cancellationToken) =>
+    private async Task<Revision> ChangeAsync(AuthCommand command, CancellationToken cancellationToken) =>
         new((await access.ProposeAsync(command, cancellationToken).ConfigureAwait(false)).Outcome.Revision);
 
     /// <summary>Users and roles, for whom the rule permits that.</summary>

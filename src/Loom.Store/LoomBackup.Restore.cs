@@ -117,13 +117,16 @@ public static partial class LoomBackup
                 Backup = backup.Report,
                 DataDirectory = copy.DataDirectory,
                 Name = copy.Name,
-                Members = list,
+                Configuration = list,
                 Revision = new Revision(header.State.Revision),
                 CompactRevision = new Revision(header.State.CompactRevision),
                 Epoch = header.State.Epoch,
                 Records = header.Content.Records,
                 HasOldToken = backup.Description.HasToken(copy.ClusterToken),
-                Settings = [.. SharedSetting.All.Select(one => one.Describe(list, copy)).Where(one => one.IsShared)],
+                Settings =
+                [
+                    .. SharedSetting.All.Select(one => one.Describe(list, copy)).Where(one => one.IsClusterWide),
+                ],
             };
         }
         catch (RaftException exception)

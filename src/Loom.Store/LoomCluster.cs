@@ -12,7 +12,7 @@ namespace Loom.Administration;
 /// <summary>The calls of <see cref="ILoomCluster"/> for one caller.</summary>
 internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
 {
-    public IReadOnlyList<Member> Members => access.Replica.Status.Configuration.Members;
+    public IReadOnlyList<LoomMember> Members => LoomMember.AllOf(access.Replica.Status.Configuration);
 
     public IReadOnlyList<ClusterSetting> Settings
     {
@@ -34,7 +34,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         }
     }
 
-    public string Token
+    public string ClusterToken
     {
         get
         {
@@ -43,7 +43,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         }
     }
 
-    public async ValueTask<Member> AddAsync(
+    public async Task<LoomMember> AddMemberAsync(
         string name,
         IReadOnlyList<string> peerUrls,
         string datacenter = "",
@@ -51,38 +51,48 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         CancellationToken cancellationToken = default
     )
     {
-        MemberId id = RaftNode.NewMemberId();
-        Configuration after = await ChangeAsync(
-                new MembershipChange([MemberStep.Add(id, name, datacenter, role, peerUrls)]),
-                cancellationToken
-            )
+        MemberChange add = MemberChange.Add(name, peerUrls, datacenter, role);
+        IReadOnlyList<LoomMember> after = await ChangeMembersAsync([add], null, cancellationToken)
             .ConfigureAwait(false);
-        return after.Find(id)
+        return after.FirstOrDefault(member => member.Id == add.MemberId)
             ?? throw new LoomException(
                 LoomErrorCode.InvalidMember,
-                $"The new member {id} was removed again by another call."
+                $"The new member {add.MemberId} was removed again by another call."
             );
     }
 
-    public async ValueTask PromoteAsync(MemberId member, CancellationToken cancellationToken = default) =>
-        await ChangeAsync(new([MemberStep.Promote(member)]), cancellationToken).ConfigureAwait(false);
+    public Task PromoteMemberAsync(MemberId member, CancellationToken cancellationToken = default) =>
+        ChangeMembersAsync([MemberChange.Promote(member)], null, cancellationToken);
 
-    public async ValueTask DemoteAsync(MemberId member, CancellationToken cancellationToken = default) =>
-        await ChangeAsync(new([MemberStep.Demote(member)]), cancellationToken).ConfigureAwait(false);
+    public Task DemoteMemberAsync(MemberId member, CancellationToken cancellationToken = default) =>
+        ChangeMembersAsync([MemberChange.Demote(member)], null, cancellationToken);
 
-    public async ValueTask RemoveAsync(MemberId member, CancellationToken cancellationToken = default) =>
-        await ChangeAsync(new([MemberStep.Remove(member)]), cancellationToken).ConfigureAwait(false);
+    public Task RemoveMemberAsync(MemberId member, CancellationToken cancellationToken = default) =>
+        ChangeMembersAsync([MemberChange.Remove(member)], null, cancellationToken);
 
-    public async ValueTask UpdateAsync(
+    public Task UpdatePeerUrlsAsync(
         MemberId member,
         IReadOnlyList<string> peerUrls,
         CancellationToken cancellationToken = default
-    ) => await ChangeAsync(new([MemberStep.Update(member, peerUrls)]), cancellationToken).ConfigureAwait(false);
+    ) => ChangeMembersAsync([MemberChange.UpdatePeerUrls(member, peerUrls)], null, cancellationToken);
 
-    public async ValueTask<Configuration> ChangeAsync(
-        MembershipChange change,
+    public async Task<IReadOnlyList<LoomMember>> ChangeMembersAsync(
+        IReadOnlyList<MemberChange> changes,
+        string? acceptRisk = null,
         CancellationToken cancellationToken = default
     )
+    {
+        MembershipChange change = MemberChange.Combine(changes, acceptRisk);
+        return LoomMember.AllOf(await ChangeAsync(change, cancellationToken).ConfigureAwait(false));
+    }
+
+    public MemberChangePreview PreviewMemberChanges(IReadOnlyList<MemberChange> changes, string? acceptRisk = null)
+    {
+        MembershipPreview preview = Preview(MemberChange.Combine(changes, acceptRisk));
+        return new MemberChangePreview(LoomMember.AllOf(preview.Configuration), preview.Placement);
+    }
+
+    public async Task<Configuration> ChangeAsync(MembershipChange change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
         await RequireRootAsync(cancellationToken).ConfigureAwait(false);
@@ -107,7 +117,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         }
     }
 
-    public async ValueTask<SettingChange> ChangeSettingAsync(
+    public async Task<SettingChange> ChangeSettingAsync(
         string name,
         string value,
         string? acceptRisk = null,
@@ -139,7 +149,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         return request.ResultOf(before);
     }
 
-    public async ValueTask<SettingChange> PreviewSettingAsync(
+    public async Task<SettingChange> PreviewSettingAsync(
         string name,
         string value,
         string? acceptRisk = null,
@@ -162,10 +172,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         return request.ResultOf(status);
     }
 
-    public async ValueTask TransferLeadershipAsync(
-        MemberId target = default,
-        CancellationToken cancellationToken = default
-    )
+    public async Task TransferLeadershipAsync(MemberId target = default, CancellationToken cancellationToken = default)
     {
         await RequireRootAsync(cancellationToken).ConfigureAwait(false);
         await access.Replica.TransferLeadershipAsync(target, cancellationToken).ConfigureAwait(false);

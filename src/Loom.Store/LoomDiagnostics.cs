@@ -5,7 +5,7 @@ namespace Loom.Administration;
 /// <summary>The calls of <see cref="ILoomDiagnostics"/> for one caller.</summary>
 internal sealed class LoomDiagnostics(CallerAccess access) : ILoomDiagnostics
 {
-    public async Task<IReadOnlyList<LoomEvent>> EventsAsync(
+    public async Task<IReadOnlyList<LoomEvent>> GetEventsAsync(
         DateTimeOffset since,
         CancellationToken cancellationToken = default
     )
@@ -21,7 +21,7 @@ internal sealed class LoomDiagnostics(CallerAccess access) : ILoomDiagnostics
             : [];
     }
 
-    public IAsyncEnumerable<AuditRecord> AuditAsync(
+    public IAsyncEnumerable<AuditRecord> ReadAuditAsync(
         AuditQuery? query = null,
         CancellationToken cancellationToken = default
     ) => CallerAudit.ReadAsync(access, query ?? new AuditQuery(), cancellationToken);
@@ -32,7 +32,7 @@ internal sealed class LoomDiagnostics(CallerAccess access) : ILoomDiagnostics
         return new WriteRecorder(access.Replica.Observer?.Recordings);
     }
 
-    public async Task<SlowWrites> SlowestWritesAsync(
+    public async Task<SlowWrites> GetSlowestWritesAsync(
         int count = 10,
         TimeSpan? within = null,
         CancellationToken cancellationToken = default
@@ -48,8 +48,10 @@ internal sealed class LoomDiagnostics(CallerAccess access) : ILoomDiagnostics
         bool showsKeys = IsRoot();
         return access.Replica.Observer is { } observer
             ? await observer.Slowest.GatherAsync(count, period, showsKeys, cancellationToken).ConfigureAwait(false)
-            : new SlowWrites([], []);
+            : new SlowWrites { Writes = [], Problems = [] };
     }
+
+    void ILoomDiagnostics.OnlyLoomImplementsThis() { }
 
     private bool IsRoot()
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Commands;
@@ -11,16 +12,16 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
 {
     private static readonly TimeSpan TrimPause = TimeSpan.FromMilliseconds(20);
 
-    public async ValueTask<Revision> CompactAsync(
+    public async Task<Revision> CompactAsync(
         Revision revision,
-        bool physical = false,
+        bool waitUntilFreed = false,
         CancellationToken cancellationToken = default
     )
     {
         ProposalResult response = await access
             .ProposeAsync(new CompactCommand(revision.Number), cancellationToken)
             .ConfigureAwait(false);
-        if (physical)
+        if (waitUntilFreed)
         {
             await TrimAsync(revision, cancellationToken).ConfigureAwait(false);
         }
@@ -28,7 +29,7 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
         return new Revision(response.Outcome.Revision);
     }
 
-    public async ValueTask<HashResult> HashAsync(
+    public async Task<HashResult> ComputeHashAsync(
         Revision revision = default,
         CancellationToken cancellationToken = default
     )
@@ -38,19 +39,39 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
         return await access.Replica.Hashes.RunAsync(revision.Number, cancellationToken).ConfigureAwait(false);
     }
 
-    public ValueTask<Alarm?> RaiseAlarmAsync(
+    public async Task<Alarm> RaiseAlarmAsync(
         AlarmKind kind,
         MemberId member,
         CancellationToken cancellationToken = default
-    ) => AlarmAsync(new AlarmCommand(Raises: true, new Alarm(kind, member)), cancellationToken);
+    ) =>
+        await SetAlarmAsync(kind, member, isActive: true, cancellationToken).ConfigureAwait(false)
+        ?? throw new UnreachableException("An alarm that was raised is active.");
 
-    public ValueTask<Alarm?> DisarmAlarmAsync(
+    public Task<Alarm?> DisarmAlarmAsync(
         AlarmKind kind,
         MemberId member,
         CancellationToken cancellationToken = default
-    ) => AlarmAsync(new AlarmCommand(Raises: false, new Alarm(kind, member)), cancellationToken);
+    ) => SetAlarmAsync(kind, member, isActive: false, cancellationToken);
 
-    public async ValueTask<Stream> OpenBackupAsync(CancellationToken cancellationToken = default)
+    public async Task<Alarm?> SetAlarmAsync(
+        AlarmKind kind,
+        MemberId member,
+        bool isActive,
+        CancellationToken cancellationToken
+    )
+    {
+        AlarmCommand command = new(Raises: isActive, new Alarm(kind, member));
+        ProposalResult response = await access.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
+        if (response.Result is AlarmResult result)
+        {
+            return result.Alarm;
+        }
+
+        // After a retry or a snapshot only the outcome is known, which says whether there was an alarm.
+        return response.Outcome.Extra == 0 ? null : command.Alarm;
+    }
+
+    public async Task<Stream> OpenBackupAsync(CancellationToken cancellationToken = default)
     {
         await CatchUpAsync(cancellationToken).ConfigureAwait(false);
         await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
@@ -104,13 +125,5 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
                         or LoomErrorCode.LeaderChanged
                         or LoomErrorCode.DeadlineExceeded
             ) { }
-    }
-
-    private async ValueTask<Alarm?> AlarmAsync(AlarmCommand command, CancellationToken cancellationToken)
-    {
-        ProposalResult response = await access.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
-        return response.Result is AlarmResult result ? result.Alarm
-            : response.Outcome.Extra == 0 ? null
-            : command.Alarm;
     }
 }

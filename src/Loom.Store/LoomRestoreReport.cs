@@ -14,8 +14,10 @@ public sealed record LoomRestoreReport
     /// <summary>The member.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The members of the new cluster, as listed.</summary>
-    public required Configuration Members { get; init; }
+    /// <summary>The members of the new cluster, as the options of the restore list them.</summary>
+    public IReadOnlyList<LoomMember> Members => LoomMember.AllOf(Configuration);
+
+    internal Configuration Configuration { get; init; } = Configuration.Empty;
 
     /// <summary>Revision with which it begins.</summary>
     public required Revision Revision { get; init; }
@@ -56,7 +58,7 @@ public sealed record LoomRestoreReport
             yield return $"{Backup.LostValues} keys have no value, because no member had a good copy. Run loom doctor, which names them. An older backup may have them";
         }
 
-        if (Backup.Configuration.Goal == PlacementGoal.TwoDatacenters && Members.Goal == PlacementGoal.Majority)
+        if (Backup.Configuration.Goal == PlacementGoal.TwoDatacenters && Configuration.Goal == PlacementGoal.Majority)
         {
             yield return "the placement goal is majority now. Once voters are in two datacenters, run: loom config set placement-goal two-datacenters";
         }

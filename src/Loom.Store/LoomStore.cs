@@ -7,15 +7,15 @@ using Loom.Store.State;
 
 namespace Loom;
 
+// Each call asks CallerAccess whether the caller may make it, and then StoreReplica to do it. The other parts of this
+// class have the calls by subject. The store of another identity (As) is one more LoomStore over the same replica.
+
 /// <summary>
-/// A replica of the store inside this process. <c>OpenAsync</c> returns it ready; disposing transfers leadership,
-/// drains and closes within five seconds. <see cref="LoomOptions.LeaveOnStop"/> comes before that.
+/// A replica of the store inside this process: a full copy of the data, and a member or an observer of its cluster. Get
+/// one from <c>OpenAsync</c>, and share it between all threads.
 /// </summary>
-/// <remarks>
-/// Each call stands here, by subject in the other parts of this class: it asks <see cref="CallerAccess"/> whether the
-/// caller may, and the <see cref="StoreReplica"/> to do it. The store of another identity (<see cref="As"/>) is one
-/// more of this class over the same replica.
-/// </remarks>
+/// <remarks>Disposing of the store transfers leadership, finishes the running calls and closes the files, within five
+/// seconds. <see cref="LoomOptions.LeaveOnStop"/> adds to that time.</remarks>
 public sealed partial class LoomStore : ILoomReplica, IStoreView
 {
     // Null only in a host that made the store for its services and has not opened the replica yet.
@@ -40,16 +40,28 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
 
 #if !LOOM_MUTATIONS // the simulator compiles neither Storage/ nor the factory, and puts its stores together itself
     /// <summary>
-    /// Opens this member's replica and replays what its log says to be committed. A cluster of one is ready for
-    /// everything when this returns; a member of a larger cluster waits for its peers call by call, so members may be
-    /// started in any order. One that was here before serves local reads at once; one that has no state yet, because
-    /// its cluster has not formed or its directory was emptied, refuses them with
-    /// <see cref="LoomErrorCode.NotInitialized"/> until it has: <see cref="ReadBarrierAsync"/> waits for that, up to
-    /// <see cref="LoomOptions.RequestTimeout"/>.
+    /// Opens a store in this process, and recovers its data from the data directory. Dispose of the store to close it.
+    /// In an application with a host, use <c>AddLoom</c> instead.
     /// </summary>
+    /// <param name="options">The settings. By default the store is a cluster of one member, with its data in
+    /// <c>./loom-data</c>.</param>
+    /// <param name="cancellationToken">Cancels the opening.</param>
+    /// <returns>The open store.</returns>
+    /// <remarks>A cluster of one is ready for every call when this returns. A member of a larger cluster does not wait
+    /// for the others, so you can start the members in any order. Its writes and linearizable reads wait for a quorum,
+    /// each for up to <see cref="LoomOptions.RequestTimeout"/>.
+    /// <para>A member that has data serves local reads at once. A new or emptied member refuses them with
+    /// <see cref="LoomErrorCode.NotInitialized"/> until it has data, for which <see cref="ReadBarrierAsync"/>
+    /// waits.</para></remarks>
     /// <exception cref="LoomException"><see cref="LoomErrorCode.CannotOpen"/> or
-    /// <see cref="LoomErrorCode.Corruption"/>; the message names all faults and what to do.</exception>
-    public static async ValueTask<LoomStore> OpenAsync(
+    /// <see cref="LoomErrorCode.Corruption"/>. The message names all faults, and what to do.</exception>
+    /// <example>
+    /// <code>
+    /// await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = "data" });
+    /// await store.PutAsync("greeting", "hello");
+    /// </code>
+    /// </example>
+    public static async Task<LoomStore> OpenAsync(
         LoomOptions? options = null,
         CancellationToken cancellationToken = default
     ) => new(await LoomStoreFactory.OpenAsync(options ?? new LoomOptions(), cancellationToken).ConfigureAwait(false));
@@ -59,10 +71,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     public ILoomLeases Leases => leases ??= new LoomLeases(Access);
 
     /// <inheritdoc/>
-    public ILoomReplicaAuth Auth => auth ??= new LoomAuth(Access);
-
-    /// <inheritdoc/>
-    ILoomAuth ILoomStore.Auth => Auth;
+    public ILoomAuth Auth => auth ??= new LoomAuth(Access);
 
     /// <inheritdoc/>
     public ILoomCluster Cluster => cluster ??= new LoomCluster(Access);
@@ -131,7 +140,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
                 ClusterTime = TimeSpan.FromTicks(Replica.LogTime / TimeSpan.NanosecondsPerTick),
                 MemberName = self?.Name,
                 Datacenter = self?.Datacenter ?? raft.ObserverDatacenter ?? "",
-                HasQuorum = Readiness.QuorumRefusal(raft) is null,
+                HasQuorum = status.HasQuorum,
             }
         );
     }

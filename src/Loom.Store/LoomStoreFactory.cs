@@ -241,7 +241,8 @@ internal static class LoomStoreFactory
     /// It has applied something, and is no newcomer that is still being filled. Asked until it is so once: a member
     /// that falls behind later, or stands still on a full disk, serves what it has, as stale as it is.
     /// </summary>
-    private static bool HasState(RaftNodeStatus status) => status.AppliedIndex > 0 && status.Role != NodeRole.Learner;
+    private static bool HasState(RaftNodeStatus status) =>
+        status.AppliedIndex > 0 && status.Role != ReplicaRole.Learner;
 
     /// <summary>
     /// A member that was here before has applied again what it knew to be committed: a local read never shows the first

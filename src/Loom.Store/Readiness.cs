@@ -64,8 +64,8 @@ internal static class Readiness
         raft switch
         {
             { Failure: { } failure } => $"This member failed: {failure}",
-            { Role: NodeRole.Forming or NodeRole.Stopped or NodeRole.Failed } => raft.Problem
-                ?? $"This member is {NodeRoleText.Of(raft.Role)}.",
+            { Role: ReplicaRole.Forming or ReplicaRole.Stopped or ReplicaRole.Failed } => raft.Problem
+                ?? $"This member is {ReplicaRoleText.Of(raft.Role)}.",
             { NoQuorum: true } => raft.Problem ?? NoLeader,
             _ => null,
         };

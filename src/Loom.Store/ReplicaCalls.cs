@@ -98,7 +98,7 @@ internal static class ReplicaCalls
     {
         if (store is not LoomStore own)
         {
-            return (await store.Auth.StatusAsync(cancellationToken).ConfigureAwait(false)).IsEnabled;
+            return (await store.Auth.GetStatusAsync(cancellationToken).ConfigureAwait(false)).IsEnabled;
         }
 
         await own.ConfirmAsync(cancellationToken).ConfigureAwait(false);

@@ -20,10 +20,14 @@ public sealed class LoomTestCluster : IAsyncDisposable
     public LoomTestCluster(LoomOptions? options = null, DateTimeOffset? start = null) =>
         cluster = new MemoryCluster(Datacenters, options, start);
 
-    /// <summary>The names: east, west, south. Each member has the name of its datacenter.</summary>
+    /// <summary>
+    /// The names of the three datacenters: east, west and south. Each member has the name of its datacenter.
+    /// </summary>
     public IReadOnlyList<string> Datacenters { get; } = ["east", "west", "south"];
 
-    /// <summary>The datacenter whose member leads; null: no two members reach each other.</summary>
+    /// <summary>
+    /// The name of the datacenter whose member is the leader, or null if no two members reach each other.
+    /// </summary>
     public string? Leader => cluster.Leader;
 
     /// <inheritdoc cref="LoomTestStore.Time"/>
@@ -42,12 +46,16 @@ public sealed class LoomTestCluster : IAsyncDisposable
     public Task RunJobsAsync(TimeSpan advance = default, CancellationToken cancellationToken = default) =>
         cluster.AdvanceAsync(advance, runsJobs: true, cancellationToken);
 
-    /// <summary>Another user of the store in a datacenter. It can die alone, and it dies with its datacenter.</summary>
+    /// <summary>
+    /// Simulates one more process of your application in a datacenter. The test can kill or pause that process alone,
+    /// and it also dies with its datacenter.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The datacenter was killed.</exception>
     public LoomTestProcess StartProcess(string datacenter) => cluster.StartProcess(datacenter);
 
     /// <summary>
-    /// Cuts a datacenter off from both others. Its store still serves local reads, which become stale. It refuses writes
+    /// Simulates a network partition: cuts a datacenter off from both others.
+    /// Its store still serves local reads, which become stale. It refuses writes
     /// and linearizable reads with <see cref="LoomErrorCode.NoQuorum"/>. The cut outlasts a restart.
     /// </summary>
     public void Cut(string datacenter) => cluster.Cut(datacenter);
@@ -64,12 +72,13 @@ public sealed class LoomTestCluster : IAsyncDisposable
     /// Ends the cut of a datacenter, also one that waits for a write. With a quorum, its member has caught up when this
     /// returns. A killed datacenter stays dead until <see cref="Restart"/>.
     /// </summary>
-    /// <param name="datacenter">Default null: all of them.</param>
+    /// <param name="datacenter">The datacenter to reconnect. By default all are reconnected.</param>
     public void Heal(string? datacenter = null) => cluster.Heal(datacenter is null ? Datacenters : [datacenter]);
 
     /// <summary>
-    /// A datacenter loses power. Its member hands nothing over, and keeps only what it has flushed. Its stores refuse all
-    /// further calls, and their watches end. Its leases stay until the test moves the clock past their time to live.
+    /// Simulates a power failure in a datacenter. Its member transfers no leadership, and keeps only what it has
+    /// flushed. Its stores refuse all further calls, and their watches end. Its leases stay until the test moves the
+    /// clock past their time to live.
     /// </summary>
     /// <exception cref="InvalidOperationException">The datacenter was killed already.</exception>
     public Task KillAsync(string datacenter) => cluster.KillAsync(datacenter);

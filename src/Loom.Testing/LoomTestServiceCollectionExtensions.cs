@@ -9,9 +9,9 @@ public static class LoomTestServiceCollectionExtensions
     /// The host uses the test store, as a process of its own. It opens no directory and no port. Health checks, leader
     /// services and configuration work as before. When the host stops, the test store stays open with its data.
     /// </summary>
-    /// <param name="services">The host's, after <c>AddLoom</c>: for example in <c>ConfigureTestServices</c>.</param>
+    /// <param name="services">The services of the host, after <c>AddLoom</c>: for example in <c>ConfigureTestServices</c>.</param>
     /// <param name="store">Several hosts may share it. Its options count, not those of the host.</param>
-    /// <param name="name">The name of a keyed store. Default null: the store of <c>AddLoom</c>.</param>
+    /// <param name="name">The name of a keyed store, or null for the store of <c>AddLoom</c>.</param>
     /// <exception cref="InvalidOperationException"><c>AddLoom</c> was not called before.</exception>
     public static IServiceCollection UseLoomTestStore(
         this IServiceCollection services,
@@ -24,11 +24,12 @@ public static class LoomTestServiceCollectionExtensions
     }
 
     /// <summary>
-    /// As above, with a process that the test can kill or pause. It may belong to a <see cref="LoomTestCluster"/>.
+    /// Makes the host use the store of a simulated process, which the test can kill or pause. The process may belong
+    /// to a <see cref="LoomTestStore"/> or a <see cref="LoomTestCluster"/>.
     /// </summary>
-    /// <param name="services">The host's, after <c>AddLoom</c>.</param>
+    /// <param name="services">The services of the host, after <c>AddLoom</c>.</param>
     /// <param name="process">It ends when the host stops, so each host needs its own.</param>
-    /// <param name="name">The name of a keyed store. Default null: the store of <c>AddLoom</c>.</param>
+    /// <param name="name">The name of a keyed store, or null for the store of <c>AddLoom</c>.</param>
     /// <exception cref="InvalidOperationException"><c>AddLoom</c> was not called before.</exception>
     public static IServiceCollection UseLoomTestStore(
         this IServiceCollection services,

@@ -63,7 +63,7 @@ public sealed class LoomTestStore : IAsyncDisposable
     public Task RunJobsAsync(TimeSpan advance = default, CancellationToken cancellationToken = default) =>
         cluster.AdvanceAsync(advance, runsJobs: true, cancellationToken);
 
-    /// <summary>Another user of this store, which the test can kill or pause.</summary>
+    /// <summary>Simulates one more process of your application on this store, which the test can kill or pause.</summary>
     public LoomTestProcess StartProcess() => cluster.StartProcess(Datacenter);
 
     /// <summary>Closes the store and those of its processes, and drops the data.</summary>

@@ -74,13 +74,13 @@ internal sealed class ConnectionTests
         await BreakAsync();
         await server.Store.Maintenance.CompactAsync(
             (await server.Store.DeleteAsync(KeyRange.Single(key))).Revision,
-            physical: true
+            waitUntilFreed: true
         );
         Assert.That(await NextEventsAsync(), Is.EqualTo([""]), "the delete at the compacted revision, as on a replica");
 
         await BreakAsync();
         await server.Store.PutAsync(key, Bytes("3"));
-        await server.Store.Maintenance.CompactAsync(await server.Store.PutAsync(key, Bytes("4")), physical: true);
+        await server.Store.Maintenance.CompactAsync(await server.Store.PutAsync(key, Bytes("4")), waitUntilFreed: true);
         await Assert.ThatAsync(NextEventsAsync, Throws.InstanceOf<WatchCompactedException>());
 
         // The next stream begins only when the test reads on.
@@ -120,7 +120,7 @@ internal sealed class ConnectionTests
             Throws.InstanceOf<LoomException>().With.Message.Contains("another cluster")
         );
         await RefusedAsync(LoomErrorCode.ClusterMismatch, async () => await client.GetInfoAsync());
-        Assert.That(stranger.Store.Status.Keys, Is.Zero);
+        Assert.That(stranger.Store.Status.KeyCount, Is.Zero);
     }
 
     [Test]

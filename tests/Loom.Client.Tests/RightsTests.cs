@@ -58,7 +58,7 @@ internal sealed class RightsTests
         }
 
         Assert.That(await ann.Auth.RequireUserAsync(), Is.EqualTo("ann"));
-        Assert.That((await root.Auth.GetRoleAsync("own")).Permissions, Is.EqualTo([OfAnn]));
+        Assert.That((await root.Auth.GetRolePermissionsAsync("own")).Permissions, Is.EqualTo([OfAnn]));
     }
 
     [Test]

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Protos;
 using Loom.Client.Tests.Support;
-using Loom.Raft;
 using Loom.Raft.Sessions;
 using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
@@ -189,16 +188,16 @@ internal sealed class SessionTests : IDisposable
         {
             foreach (
                 TestServer leader in SharedCluster.Voters.Where(voter =>
-                    voter != next && voter.Store.Status.Raft.Role == NodeRole.Leader
+                    voter != next && voter.Store.Status.Raft.Role == ReplicaRole.Leader
                 )
             )
             {
-                await ((Task)leader.Store.Cluster.TransferLeadershipAsync(next.Id).AsTask()).ConfigureAwait(
+                await ((Task)leader.Store.Cluster.TransferLeadershipAsync(next.Id)).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing
                 );
             }
 
-            return next.Store.Status.Raft.Role == NodeRole.Leader;
+            return next.Store.Status.Raft.Role == ReplicaRole.Leader;
         });
 
     private Data.DataClient Raw(TestServer at)

@@ -1,5 +1,4 @@
 using Loom.Client.Tests.Support;
-using Loom.Raft;
 using Loom.TestSupport;
 
 namespace Loom.Client.Tests;
@@ -12,7 +11,7 @@ internal sealed class SharedCluster
 
     public static TestServer Observer { get; private set; } = null!;
 
-    public static TestServer Follower => Voters.First(voter => voter.Store.Status.Raft.Role != NodeRole.Leader);
+    public static TestServer Follower => Voters.First(voter => voter.Store.Status.Raft.Role != ReplicaRole.Leader);
 
     [OneTimeSetUp]
     public async Task StartAsync()

@@ -115,7 +115,7 @@ internal sealed class ClosingTests
         await store.Maintenance.CompactAsync(new Revision(machine.Revision));
         Assert.That(() => log.Lines, Has.Count.EqualTo(1).After(60_000, 10));
         await store.DisposeAsync();
-        Assert.That(node.Status.Role, Is.EqualTo(NodeRole.Stopped));
+        Assert.That(node.Status.Role, Is.EqualTo(ReplicaRole.Stopped));
         Assert.That(records.Disposed, Is.True);
     }
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;
@@ -24,14 +23,14 @@ internal sealed class DisposedStoreTests
         ["reading transaction"] = store => store.CommitAsync(t => t.Get(Key)).AsTask(),
         ["watch"] = store => Task.FromResult(store.WatchAsync(KeyRange.All)),
         ["watches"] = store => Task.FromResult(store.OpenWatches()),
-        ["compact"] = store => store.Maintenance.CompactAsync(new Revision(1)).AsTask(),
-        ["hash"] = store => store.Maintenance.HashAsync().AsTask(),
-        ["backup"] = store => store.Maintenance.OpenBackupAsync().AsTask(),
-        ["transfer"] = store => store.Cluster.TransferLeadershipAsync().AsTask(),
+        ["compact"] = store => store.Maintenance.CompactAsync(new Revision(1)),
+        ["hash"] = store => store.Maintenance.ComputeHashAsync(),
+        ["backup"] = store => store.Maintenance.OpenBackupAsync(),
+        ["transfer"] = store => store.Cluster.TransferLeadershipAsync(),
         ["grant"] = store => store.Leases.GrantAsync(Timeout).AsTask(),
         ["renew"] = store => store.Leases.KeepAliveAsync(1).AsTask(),
-        ["role"] = store => store.Auth.AddRoleAsync("team").AsTask(),
-        ["member"] = store => store.Cluster.RemoveAsync(new MemberId(7)).AsTask(),
+        ["role"] = store => store.Auth.AddRoleAsync("team"),
+        ["member"] = store => store.Cluster.RemoveMemberAsync(new MemberId(7)),
         ["lock"] = store => new LoomLock(store, "jobs").AcquireAsync().AsTask(),
     };
 
@@ -52,7 +51,7 @@ internal sealed class DisposedStoreTests
             );
         }
 
-        Assert.That(store.Status.Raft.Role, Is.EqualTo(Raft.NodeRole.Stopped));
+        Assert.That(store.Status.Raft.Role, Is.EqualTo(ReplicaRole.Stopped));
     }
 
     [Test]

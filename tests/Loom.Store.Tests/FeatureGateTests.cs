@@ -59,7 +59,7 @@ internal sealed class FeatureGateTests
         await using (LoomStore upgraded = await LoomStore.OpenAsync(At("old")))
         {
             SettingChange tried = await upgraded.Cluster.PreviewSettingAsync("feature-level", "2");
-            Assert.That((tried.Before, tried.After), Is.EqualTo(("1", "2")));
+            Assert.That((tried.OldValue, tried.NewValue), Is.EqualTo(("1", "2")));
             Assert.That(tried.Effect, Does.Contain("cannot be undone"));
             await using Stream archive = await upgraded.Maintenance.OpenBackupAsync();
             await LoomBackup.SaveAsync(archive, backup);

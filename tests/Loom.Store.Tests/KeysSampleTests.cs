@@ -1,5 +1,4 @@
 using System.Text;
-using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -30,7 +29,7 @@ internal sealed class KeysSampleTests
                     (pair.CreateRevision.Number, pair.ModRevision.Number, pair.Version),
                     Is.EqualTo((2L, 3L, 2L))
                 );
-                Assert.That(again.Status.Raft.Role, Is.EqualTo(NodeRole.Leader));
+                Assert.That(again.Status.Raft.Role, Is.EqualTo(ReplicaRole.Leader));
             }
         }
         finally

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
@@ -42,7 +41,7 @@ internal sealed class LargeValueTests
             {
                 // So that large values came through the member that leads and through one that passes them on. The
                 // other's own callers may write 1.5 MiB only.
-                LoomStore leader = stores.First(store => store.Status.Raft.Role == NodeRole.Leader);
+                LoomStore leader = stores.First(store => store.Status.Raft.Role == ReplicaRole.Leader);
                 await leader.Cluster.TransferLeadershipAsync(stores[leader == stores[0] ? 1 : 0].Status.Raft.MemberId);
             }
 
@@ -56,7 +55,7 @@ internal sealed class LargeValueTests
         await RequireAsync(stores, at);
 
         // What is needed of the old record files is moved, pieces too, and the rest is given back.
-        await stores[1].Maintenance.CompactAsync(at, physical: true);
+        await stores[1].Maintenance.CompactAsync(at, waitUntilFreed: true);
         at = await stores[0].PutAsync(Hot, Value(10));
         await Wait.UntilAsync(
             () => stores[1].Status.SizeBytes <= 70 << 20,
@@ -135,8 +134,8 @@ internal sealed class LargeValueTests
         await stores[2].ReadBarrierAsync();
         await RequireAsync(stores, at);
         Assert.That(
-            (await stores[2].Maintenance.HashAsync(at)).Hash,
-            Is.EqualTo((await stores[0].Maintenance.HashAsync(at)).Hash)
+            (await stores[2].Maintenance.ComputeHashAsync(at)).Hash,
+            Is.EqualTo((await stores[0].Maintenance.ComputeHashAsync(at)).Hash)
         );
         await CloseAsync(stores);
     }

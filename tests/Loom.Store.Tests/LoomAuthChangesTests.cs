@@ -107,7 +107,7 @@ internal sealed class LoomAuthChangesTests
         time.Hook = () =>
         {
             Assert.That(++changes, Is.LessThan(50), "it reads again and again");
-            store.Auth.AddRoleAsync($"r{changes}").AsTask().GetAwaiter().GetResult();
+            store.Auth.AddRoleAsync($"r{changes}").GetAwaiter().GetResult();
         };
         Assert.That(ann.Range(new RangeQuery(KeyRange.Prefix("a/"))).TotalCount, Is.EqualTo(1));
         Transaction read = new([], [new RangeOperation(new RangeQuery(KeyRange.Prefix("a/")))], []);
@@ -188,14 +188,14 @@ internal sealed class LoomAuthChangesTests
         LoomException refused = (await Assert.ThrowsAsync<LoomException>(async () => await anonymous.EnableAsync()))!;
         Assert.That(refused.Code, Is.EqualTo(LoomErrorCode.InvalidRequest));
         Assert.That(refused.Message, Does.Contain("has a password"));
-        Assert.That((await anonymous.StatusAsync()).IsEnabled, Is.False);
+        Assert.That((await anonymous.GetStatusAsync()).IsEnabled, Is.False);
         await store.Auth.AddUserAsync("ops", Password);
         await store.Auth.GrantRoleAsync("ops", "root");
         await anonymous.EnableAsync();
         await store.Auth.DisableAsync();
         await store.Auth.DeleteUserAsync("ops");
         await store.Auth.EnableAsync();
-        Assert.That((await store.Auth.StatusAsync()).IsEnabled, Is.True);
+        Assert.That((await store.Auth.GetStatusAsync()).IsEnabled, Is.True);
     }
 
     /// <summary>
@@ -209,7 +209,7 @@ internal sealed class LoomAuthChangesTests
             Func<ILoomReplica, Task> call in (Func<ILoomReplica, Task>[])
                 [
                     async ops => await ops.Cluster.TransferLeadershipAsync(),
-                    async ops => await ops.Maintenance.HashAsync(),
+                    async ops => await ops.Maintenance.ComputeHashAsync(),
                     async ops => await (await ops.Maintenance.OpenBackupAsync()).DisposeAsync(),
                 ]
         )
@@ -218,7 +218,7 @@ internal sealed class LoomAuthChangesTests
             node.Fault = _ =>
             {
                 node.Fault = null;
-                store.Auth.RevokeRoleAsync("ops", "root").AsTask().GetAwaiter().GetResult();
+                store.Auth.RevokeRoleAsync("ops", "root").GetAwaiter().GetResult();
                 return null;
             };
             Assert.That(

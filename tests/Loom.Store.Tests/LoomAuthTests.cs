@@ -1,6 +1,6 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text;
-using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
@@ -97,7 +97,7 @@ internal sealed class LoomAuthTests
             Assert.That((await caller.Leases.KeepAliveAsync(3)).Exists, Is.False);
             await RefusedAsync(() => caller.Auth.ListUsersAsync(), code);
             await RefusedAsync(() => caller.ReadBarrierAsync(), code);
-            await RefusedAsync(() => caller.Maintenance.HashAsync(), code);
+            await RefusedAsync(() => caller.Maintenance.ComputeHashAsync(), code);
             await RefusedAsync(() => caller.Maintenance.OpenBackupAsync(), code);
         }
 
@@ -255,7 +255,7 @@ internal sealed class LoomAuthTests
     {
         ILoomReplica ann = await LoginAsync("ann");
         await DeniedAsync(() => ann.Maintenance.CompactAsync(new Revision(2)));
-        await DeniedAsync(() => ann.Maintenance.HashAsync());
+        await DeniedAsync(() => ann.Maintenance.ComputeHashAsync());
         await DeniedAsync(() => ann.Maintenance.OpenBackupAsync());
         await DeniedAsync(() => ann.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1)));
         await DeniedAsync(() => ann.Maintenance.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(1)));
@@ -264,17 +264,17 @@ internal sealed class LoomAuthTests
             await ann.Cluster.TransferLeadershipAsync();
             return 0;
         });
-        await DeniedAsync(() => ann.Auth.StatusAsync());
+        await DeniedAsync(() => ann.Auth.GetStatusAsync());
         await DeniedAsync(() => ann.Auth.DisableAsync());
         await DeniedAsync(() => ann.Auth.AddUserAsync("x", Password));
         await DeniedAsync(() => ann.Auth.ChangePasswordAsync("ann", "other"));
         await DeniedAsync(() => ann.Auth.GrantRoleAsync("ann", "root"));
-        await DeniedAsync(() => ann.Auth.GetUserAsync("root"));
+        await DeniedAsync(() => ann.Auth.GetUserRolesAsync("root"));
         await DeniedAsync(() => ann.Auth.ListRolesAsync());
         await store.Auth.AddRoleAsync("other");
-        await DeniedAsync(() => ann.Auth.GetRoleAsync("other"));
-        Assert.That((await ann.Auth.GetUserAsync("ann")).Names, Is.EqualTo(new[] { "writer" }));
-        Assert.That((await ann.Auth.GetRoleAsync("writer")).Permissions.Count, Is.EqualTo(1));
+        await DeniedAsync(() => ann.Auth.GetRolePermissionsAsync("other"));
+        Assert.That((await ann.Auth.GetUserRolesAsync("ann")).Names, Is.EqualTo(new[] { "writer" }));
+        Assert.That((await ann.Auth.GetRolePermissionsAsync("writer")).Permissions.Count, Is.EqualTo(1));
     }
 
     /// <summary>
@@ -417,7 +417,7 @@ internal sealed class LoomAuthTests
             if (write && !changed)
             {
                 changed = true;
-                store.Auth.RevokeRoleAsync("ann", "writer").AsTask().GetAwaiter().GetResult();
+                store.Auth.RevokeRoleAsync("ann", "writer").GetAwaiter().GetResult();
             }
 
             return null;
@@ -431,7 +431,7 @@ internal sealed class LoomAuthTests
             if (write && changed)
             {
                 changed = false;
-                store.Auth.AddRoleAsync("unrelated").AsTask().GetAwaiter().GetResult();
+                store.Auth.AddRoleAsync("unrelated").GetAwaiter().GetResult();
             }
 
             return null;
@@ -503,7 +503,7 @@ internal sealed class LoomAuthTests
         );
         await RefusedAsync(() => ann.GetAsync(B("a/1"), ReadConsistency.Local), LoomErrorCode.Corruption);
         await RefusedAsync(() => store.Auth.AuthenticateAsync("ann", Password), LoomErrorCode.Corruption);
-        await RefusedAsync(() => ann.Auth.GetUserAsync("ann"), LoomErrorCode.Corruption);
+        await RefusedAsync(() => ann.Auth.GetUserRolesAsync("ann"), LoomErrorCode.Corruption);
         await ann.PutAsync(B("a/1"), B("v"));
         await DeniedAsync(() => ann.PutAsync(B("b/1"), B("v")));
     }
@@ -522,9 +522,9 @@ internal sealed class LoomAuthTests
         bool hasState = false;
         store.Replica.Machine.HasState = () => hasState;
         ILoomReplica anonymous = store.As(LoomIdentity.Anonymous);
-        await RefusedAsync(() => NothingAsync(anonymous.Auth.RequireRootAsync()), LoomErrorCode.NotInitialized);
+        await RefusedAsync(() => anonymous.Auth.RequireRootAsync(), LoomErrorCode.NotInitialized);
         await RefusedAsync(() => anonymous.Auth.AddUserAsync("x", Password), LoomErrorCode.NotInitialized);
-        await RefusedAsync(() => anonymous.Maintenance.HashAsync(), LoomErrorCode.NotInitialized);
+        await RefusedAsync(() => anonymous.Maintenance.ComputeHashAsync(), LoomErrorCode.NotInitialized);
         await RefusedAsync(() => anonymous.Maintenance.OpenBackupAsync(), LoomErrorCode.NotInitialized);
         await RefusedAsync(() => anonymous.Auth.ListUsersAsync(), LoomErrorCode.NotInitialized);
         await RefusedAsync(() => anonymous.Auth.RequireUserAsync(), LoomErrorCode.NotInitialized);
@@ -535,12 +535,6 @@ internal sealed class LoomAuthTests
         await anonymous.Auth.RequireRootAsync();
     }
 
-    private static async ValueTask<int> NothingAsync(ValueTask call)
-    {
-        await call;
-        return 0;
-    }
-
     private async Task<ILoomReplica> LoginAsync(string user) =>
         store.As(LoomIdentity.FromToken((await store.Auth.AuthenticateAsync(user, Password)).Text));
 
@@ -548,6 +542,14 @@ internal sealed class LoomAuthTests
         RefusedAsync(call, LoomErrorCode.PermissionDenied, why);
 
     private static async Task RefusedAsync<T>(Func<ValueTask<T>> call, LoomErrorCode code, string why = "") =>
+        Assert.That((await Assert.ThrowsAsync<LoomException>(async () => await call()))!.Code, Is.EqualTo(code), why);
+
+    [OverloadResolutionPriority(1)]
+    private static Task DeniedAsync(Func<Task> call, string why = "") =>
+        RefusedAsync(call, LoomErrorCode.PermissionDenied, why);
+
+    [OverloadResolutionPriority(1)]
+    private static async Task RefusedAsync(Func<Task> call, LoomErrorCode code, string why = "") =>
         Assert.That((await Assert.ThrowsAsync<LoomException>(async () => await call()))!.Code, Is.EqualTo(code), why);
 
     private static byte[] B(string text) => Encoding.UTF8.GetBytes(text);

@@ -144,9 +144,9 @@ internal sealed class LoomBackupTests
             await using LoomBackupStream backup = (LoomBackupStream)await store.Maintenance.OpenBackupAsync();
             LoomBackupReport report = await LoomBackup.SaveAsync(new Slow(backup), name);
             Assert.That(report.Revision, Is.EqualTo(backup.Revision));
-            HashResult there = await store.Maintenance.HashAsync(backup.Revision);
+            HashResult there = await store.Maintenance.ComputeHashAsync(backup.Revision);
             Assert.That(
-                RestoredState.HashOf(name, there.HashRevision.Number),
+                RestoredState.HashOf(name, there.HashedRevision.Number),
                 Is.EqualTo(there.Hash),
                 $"round {round}"
             );

@@ -119,7 +119,7 @@ internal sealed class LoomDirectoryTests
         Assert.That(report.WouldStart, Is.True, report.Start);
         long last = report.Raft.Log!.LastIndex;
         await using LoomStore again = await OpenAsync();
-        Assert.That(again.Status.Keys, Is.EqualTo(500));
+        Assert.That(again.Status.KeyCount, Is.EqualTo(500));
         Assert.That(again.Status.Raft.LastIndex, Is.GreaterThanOrEqualTo(last));
     }
 
@@ -213,11 +213,11 @@ internal sealed class LoomDirectoryTests
             Does.StartWith("without a state: no checkpoint can be used").And.Contain("serves no read")
         );
 
-        LoomStore[] stores = await Task.WhenAll(members.Select((_, i) => OpenAsync(members, i).AsTask()));
+        LoomStore[] stores = await Task.WhenAll(members.Select((_, i) => OpenAsync(members, i)));
         await using LoomStore first = stores[0],
             second = stores[1];
         Assert.That(await first.GetAsync(Key(0), ReadConsistency.Linearizable), Is.Not.Null);
-        Assert.That(first.Status.Keys, Is.EqualTo(second.Status.Keys));
+        Assert.That(first.Status.KeyCount, Is.EqualTo(second.Status.KeyCount));
     }
 
     private static InitialMember[] Members(int count) =>
@@ -235,7 +235,7 @@ internal sealed class LoomDirectoryTests
                 ),
         ];
 
-    private ValueTask<LoomStore> OpenAsync(InitialMember[] members, int self) =>
+    private Task<LoomStore> OpenAsync(InitialMember[] members, int self) =>
         LoomStore.OpenAsync(
             new LoomOptions
             {
@@ -253,7 +253,7 @@ internal sealed class LoomDirectoryTests
     /// </summary>
     private async Task CutLogAsync(InitialMember[] members)
     {
-        LoomStore[] stores = await Task.WhenAll(members.Select((_, i) => OpenAsync(members, i).AsTask()));
+        LoomStore[] stores = await Task.WhenAll(members.Select((_, i) => OpenAsync(members, i)));
         for (int round = 0; round < 9; round++)
         {
             await Task.WhenAll(Enumerable.Range(0, 1_000).Select(i => stores[0].PutAloneAsync(Key(i), Key(round))));
@@ -286,7 +286,7 @@ internal sealed class LoomDirectoryTests
     private async Task FillAsync(int keys)
     {
         await using LoomStore store = await OpenAsync();
-        await PutAsync(store, (int)store.Status.Keys, keys);
+        await PutAsync(store, (int)store.Status.KeyCount, keys);
     }
 
     private static async Task PutAsync(LoomStore store, int from, int keys) =>
@@ -296,7 +296,7 @@ internal sealed class LoomDirectoryTests
                 .Select(i => store.PutAsync(Encoding.ASCII.GetBytes($"key-{i:d6}"), new byte[100 + i]).AsTask())
         );
 
-    private ValueTask<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
+    private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
 
     private async Task<bool> StartsAsync()
     {

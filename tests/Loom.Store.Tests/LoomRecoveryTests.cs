@@ -43,7 +43,7 @@ internal sealed class LoomRecoveryTests
             await FillAsync(store, 90, 210);
             await store.DeleteAsync(KeyRange.Single(BitConverter.GetBytes(7)));
             await store.Maintenance.CompactAsync(new Revision(100));
-            hash = await store.Maintenance.HashAsync();
+            hash = await store.Maintenance.ComputeHashAsync();
             MemberFiles.Copy(data, data + "-copy");
         }
 
@@ -57,7 +57,7 @@ internal sealed class LoomRecoveryTests
         Assert.That(MemberFiles.Describe(data), Is.EqualTo(before), "a byte, a name or a time has changed");
         Assert.That(report.Epoch, Is.EqualTo(1));
         await using LoomStore recovered = await OpenAsync(made);
-        Assert.That(await recovered.Maintenance.HashAsync(), Is.EqualTo(hash));
+        Assert.That(await recovered.Maintenance.ComputeHashAsync(), Is.EqualTo(hash));
         Assert.That(recovered.Status.Epoch, Is.EqualTo(1));
     }
 
@@ -90,7 +90,7 @@ internal sealed class LoomRecoveryTests
         _ = await RecoverAsync(data, file, options);
         await using (LoomStore recovered = await OpenAsync(made))
         {
-            Assert.That(recovered.Status.Keys, Is.EqualTo(50));
+            Assert.That(recovered.Status.KeyCount, Is.EqualTo(50));
         }
 
         LoomException refused = (await Assert.ThrowsAsync<LoomException>(() => RecoverAsync(data, file, options)))!;
@@ -167,7 +167,7 @@ internal sealed class LoomRecoveryTests
         Assert.That(LoomRecoveryPlan.Of([survivor], acceptRisk: "a test").Best, Is.EqualTo(survivor));
         _ = await RecoverAsync(data, file, At(made));
         await using LoomStore recovered = await OpenAsync(made);
-        Assert.That(recovered.Status.Keys, Is.EqualTo(20));
+        Assert.That(recovered.Status.KeyCount, Is.EqualTo(20));
     }
 
     /// <summary>
@@ -494,7 +494,7 @@ internal sealed class LoomRecoveryTests
 
     private static LoomOptions At(string directory) => new() { DataDirectory = directory, MaxRequestBytes = 4 << 20 };
 
-    private static ValueTask<LoomStore> OpenAsync(string directory) => LoomStore.OpenAsync(At(directory));
+    private static Task<LoomStore> OpenAsync(string directory) => LoomStore.OpenAsync(At(directory));
 
     private static async Task<Revision> FillAsync(LoomStore store, int from, int to)
     {

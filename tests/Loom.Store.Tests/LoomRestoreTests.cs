@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -31,8 +30,8 @@ internal sealed class LoomRestoreTests
         await using (LoomStore old = await OpenAsync(One("old")))
         {
             await FillAsync(old);
-            hash = await old.Maintenance.HashAsync();
-            older = await old.Maintenance.HashAsync(new Revision(old.Status.Revision.Number - 20));
+            hash = await old.Maintenance.ComputeHashAsync();
+            older = await old.Maintenance.ComputeHashAsync(new Revision(old.Status.Revision.Number - 20));
             await BackUpAsync(old);
         }
 
@@ -42,8 +41,8 @@ internal sealed class LoomRestoreTests
             Has.Property("WouldStart").True.And.Property("Damage").Empty
         );
         await using LoomStore restored = await OpenAsync(One("new"));
-        Assert.That(await restored.Maintenance.HashAsync(), Is.EqualTo(hash));
-        Assert.That((await restored.Maintenance.HashAsync(older.HashRevision)).Hash, Is.EqualTo(older.Hash));
+        Assert.That(await restored.Maintenance.ComputeHashAsync(), Is.EqualTo(hash));
+        Assert.That((await restored.Maintenance.ComputeHashAsync(older.HashedRevision)).Hash, Is.EqualTo(older.Hash));
         Assert.That(
             restored.Status,
             Has.Property("Epoch")
@@ -68,7 +67,7 @@ internal sealed class LoomRestoreTests
             await BackUpAsync(old);
             pairs = Pairs(old);
             await old.Maintenance.CompactAsync(old.Status.Revision);
-            hash = await old.Maintenance.HashAsync();
+            hash = await old.Maintenance.ComputeHashAsync();
         }
 
         LoomRestoreReport report = LoomBackup.Restore(file, One("new"));
@@ -82,7 +81,7 @@ internal sealed class LoomRestoreTests
             "keys, values, create and mod revisions, versions, leases"
         );
         Assert.That(
-            (await restored.Maintenance.HashAsync()).Hash,
+            (await restored.Maintenance.ComputeHashAsync()).Hash,
             Is.EqualTo(hash.Hash),
             "what a compaction at the backup's revision leaves"
         );
@@ -235,7 +234,7 @@ internal sealed class LoomRestoreTests
     private LoomOptions One(string name) =>
         new() { DataDirectory = Path.Combine(root, name), RecordMemoryBytes = 16 << 20 };
 
-    private static ValueTask<LoomStore> OpenAsync(LoomOptions options) => LoomStore.OpenAsync(options);
+    private static Task<LoomStore> OpenAsync(LoomOptions options) => LoomStore.OpenAsync(options);
 
     private async Task BackUpAsync(LoomStore store)
     {

@@ -90,7 +90,10 @@ internal sealed class LoomStoreTests
         Operation[] puts = [.. Enumerable.Range(0, 10_000).Select(i => new PutOperation(BitConverter.GetBytes(i), A))];
         Compare[] missing = [.. Enumerable.Range(0, 10_000).Select(i => Missing(BitConverter.GetBytes(i)))];
         TransactionResult result = await store.TransactAsync(new Transaction(missing, puts, []));
-        Assert.That((result.Succeeded, result.Results.Count, store.Status.Keys), Is.EqualTo((true, 10_000, 10_000L)));
+        Assert.That(
+            (result.Succeeded, result.Results.Count, store.Status.KeyCount),
+            Is.EqualTo((true, 10_000, 10_000L))
+        );
         Assert.That(
             async () => await store.TransactAsync(new Transaction([], [.. puts, new PutOperation(B, B)], [])),
             Refused(LoomErrorCode.TooManyOperations)
@@ -164,7 +167,7 @@ internal sealed class LoomStoreTests
             Refused(LoomErrorCode.FutureRevision)
         );
         Assert.That(
-            async () => await store.Maintenance.HashAsync(new Revision(5)),
+            async () => await store.Maintenance.ComputeHashAsync(new Revision(5)),
             Refused(LoomErrorCode.FutureRevision)
         );
     }
@@ -179,7 +182,7 @@ internal sealed class LoomStoreTests
         }
 
         Assert.That(
-            await store.Maintenance.CompactAsync(new Revision(3000), physical: true),
+            await store.Maintenance.CompactAsync(new Revision(3000), waitUntilFreed: true),
             Is.EqualTo(new Revision(3001))
         );
         Assert.That(
@@ -194,7 +197,7 @@ internal sealed class LoomStoreTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(status.CompactRevision.Number, Is.EqualTo(3000));
-            Assert.That(status.Keys, Is.EqualTo(1500));
+            Assert.That(status.KeyCount, Is.EqualTo(1500));
 
             // 3,000 records were written; one of each key is left, and the newest change (at 3,001) replaced one that
             // is still needed at 3,000.
@@ -324,11 +327,11 @@ internal sealed class LoomStoreTests
             Name = " ",
             ElectionTimeout = TimeSpan.FromMilliseconds(10),
             MaxRequestBytes = 5,
-            PlacementGoal = Raft.PlacementGoal.TwoDatacenters,
+            PlacementGoal = PlacementGoal.TwoDatacenters,
             InitialCluster =
             [
-                new InitialMember("x", "east", Raft.MemberRole.Standby, []),
-                new InitialMember("x", "east", Raft.MemberRole.Standby, ["http://h:1"]),
+                new InitialMember("x", "east", MemberRole.Standby, []),
+                new InitialMember("x", "east", MemberRole.Standby, ["http://h:1"]),
             ],
         };
         LoomException thrown = (

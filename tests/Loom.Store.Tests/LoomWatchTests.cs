@@ -92,7 +92,7 @@ internal sealed class LoomWatchTests
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.PutAsync(A, A);
         await store.PutAsync(A, B);
-        await store.Maintenance.CompactAsync(new Revision(3), physical: true);
+        await store.Maintenance.CompactAsync(new Revision(3), waitUntilFreed: true);
         WatchCompactedException? ended = await Assert.ThrowsAsync<WatchCompactedException>(async () =>
             await TakeAsync(store.WatchAsync(KeyRange.All, new Revision(2), limit.Token), 1)
         );
@@ -129,10 +129,10 @@ internal sealed class LoomWatchTests
         Task<List<string>> closed = TakeAsync(store.WatchAsync(KeyRange.All, cancellationToken: limit.Token), 1);
         using CancellationTokenSource stop = new();
         Task<List<string>> cancelled = TakeAsync(store.WatchAsync(KeyRange.All, cancellationToken: stop.Token), 1);
-        await Wait.UntilAsync(() => store.Status.Watches == 2);
+        await Wait.UntilAsync(() => store.Status.WatchCount == 2);
         await stop.CancelAsync();
         Assert.That(async () => await cancelled, Throws.InstanceOf<OperationCanceledException>());
-        await Wait.UntilAsync(() => store.Status.Watches == 1);
+        await Wait.UntilAsync(() => store.Status.WatchCount == 1);
         await store.DisposeAsync();
         Assert.That(
             async () => await closed,
@@ -146,7 +146,7 @@ internal sealed class LoomWatchTests
         using LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
         await using LoomStore store = new(new StoreReplica(new ImmediateNode(machine), machine, new LoomOptions()));
         Task<List<string>> watch = TakeAsync(store.WatchAsync(KeyRange.All, cancellationToken: limit.Token), 1);
-        await Wait.UntilAsync(() => store.Status.Watches == 1);
+        await Wait.UntilAsync(() => store.Status.WatchCount == 1);
         machine.Condemn();
         Assert.That(
             async () => await watch,
@@ -170,7 +170,7 @@ internal sealed class LoomWatchTests
         await using LoomStore store = new(new StoreReplica(new ImmediateNode(machine), machine, new LoomOptions()));
         await store.PutAsync(A, A);
         Task<List<string>> watch = TakeAsync(store.WatchAsync(KeyRange.All, cancellationToken: limit.Token), 1);
-        await Wait.UntilAsync(() => store.Status.Watches == 1);
+        await Wait.UntilAsync(() => store.Status.WatchCount == 1);
         StatePosition at = new(7, 1, default);
         using IStateSnapshot capture = machine.CaptureSnapshot(at);
         StateHeader header = StateHeader.Decode(capture.Header.Span);
@@ -293,7 +293,7 @@ internal sealed class LoomWatchTests
         ];
         await Task.WhenAll([.. writers, .. readers]).WaitAsync(limit.Token);
         Assert.That(store.Status.Revision.Number, Is.EqualTo(1 + Writes));
-        await Wait.UntilAsync(() => store.Status.Watches == 0);
+        await Wait.UntilAsync(() => store.Status.WatchCount == 0);
     }
 
     private static byte[] One(byte[] key, byte number) => [.. key, number];

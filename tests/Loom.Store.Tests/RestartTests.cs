@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -37,11 +37,11 @@ internal sealed class SpaceTests
                 Is.EqualTo(1).Within(0.15).After(60_000, 100)
             );
             Assert.That(store.Status.SizeInUseBytes, Is.EqualTo((long)Keys * Bytes).Within(15).Percent);
-            hash = await store.Maintenance.HashAsync();
+            hash = await store.Maintenance.ComputeHashAsync();
         }
 
         await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
-        Assert.That(await again.Maintenance.HashAsync(), Is.EqualTo(hash));
+        Assert.That(await again.Maintenance.ComputeHashAsync(), Is.EqualTo(hash));
         Assert.That(again.Get(Key(Keys - 1))!.Version, Is.EqualTo(5));
     }
 
@@ -56,7 +56,7 @@ internal sealed class SpaceTests
         await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }))
         {
             await FillAsync(store);
-            hash = await store.Maintenance.HashAsync();
+            hash = await store.Maintenance.ComputeHashAsync();
             await store.Maintenance.CompactAsync(store.Status.Revision);
         }
 

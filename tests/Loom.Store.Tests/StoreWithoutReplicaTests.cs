@@ -66,7 +66,7 @@ internal sealed class StoreWithoutReplicaTests
         LockHandle first = await gate.AcquireAsync();
         Task<LockHandle> waiting = gate.AcquireAsync().AsTask();
         Assert.That(
-            () => replica.Status.Watches,
+            () => replica.Status.WatchCount,
             Is.EqualTo(3).After(60_000, 5),
             "one of the holder, two of the waiter"
         );
@@ -75,7 +75,7 @@ internal sealed class StoreWithoutReplicaTests
 
         await new FencedStore(store, second.FencingToken).PutAsync("by", "second");
         Assert.That(async () => await first.Fenced.PutAsync("by", "first"), Throws.TypeOf<FenceLostException>());
-        Assert.That(() => replica.Status.Watches, Is.EqualTo(1).After(60_000, 5), "the waiter's are closed");
+        Assert.That(() => replica.Status.WatchCount, Is.EqualTo(1).After(60_000, 5), "the waiter's are closed");
     }
 
     /// <summary>Its reads complete later and on another thread.</summary>

@@ -103,9 +103,9 @@ internal sealed class ImmediateNode : IRaftNode
                     ClusterId = Cluster,
                     MemberId = Self,
                     Role =
-                        closed ? NodeRole.Stopped
-                        : Leader == Self ? NodeRole.Leader
-                        : NodeRole.Follower,
+                        closed ? ReplicaRole.Stopped
+                        : Leader == Self ? ReplicaRole.Leader
+                        : ReplicaRole.Follower,
                     Term = 2,
                     Leader = Leader,
                     NoQuorum = NoQuorum,

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using Loom.Raft;
 
 namespace Loom.Bench.Cluster;
 
@@ -55,7 +54,7 @@ internal static class LibraryNode
 
     private sealed class LibraryConsole(ILoomReplica store) : INodeConsole
     {
-        public bool IsLeader => store.Status.Raft.Role == NodeRole.Leader;
+        public bool IsLeader => store.Status.Raft.Role == ReplicaRole.Leader;
 
         public async ValueTask<bool> WriteAsync(long number, int size, CancellationToken token)
         {

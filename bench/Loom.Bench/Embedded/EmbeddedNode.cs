@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Loom.Bench.Cluster;
-using Loom.Raft;
 
 namespace Loom.Bench.Embedded;
 
@@ -35,7 +34,7 @@ internal sealed class EmbeddedNode(ILoomReplica store)
             Console.WriteLine(
                 line.Split(' ') switch
                 {
-                    ["leader"] => store.Status.Raft.Role == NodeRole.Leader ? "yes" : "no",
+                    ["leader"] => store.Status.Raft.Role == ReplicaRole.Leader ? "yes" : "no",
                     ["added"] when ChildProcess.MemoryOf(Environment.ProcessId) is var now => Text(
                         (now.Resident - alone.Resident) / 1048576.0,
                         (now.Private - alone.Private) / 1048576.0
@@ -91,7 +90,7 @@ internal sealed class EmbeddedNode(ILoomReplica store)
     /// <summary>Compacts, and then gives each key ten more versions.</summary>
     private async Task<int> MakeHistoryAsync()
     {
-        await store.Maintenance.CompactAsync(await store.PutAsync(keys[0], value), physical: true);
+        await store.Maintenance.CompactAsync(await store.PutAsync(keys[0], value), waitUntilFreed: true);
         for (int round = 0; round < 10; round++)
         {
             byte[][] shuffled = [.. keys];
@@ -130,9 +129,7 @@ internal sealed class EmbeddedNode(ILoomReplica store)
     /// <returns>The p99 and the slowest put, in ms.</returns>
     private async Task<double[]> TimePutsAsync(bool compacts)
     {
-        Task compaction = compacts
-            ? store.Maintenance.CompactAsync(store.Status.Revision).AsTask()
-            : Task.CompletedTask;
+        Task compaction = compacts ? store.Maintenance.CompactAsync(store.Status.Revision) : Task.CompletedTask;
         LoadTotals puts = await ClosedLoop.RunAsync(
             new("put", 32, 3, 0, ValueBytes, Keys),
             async (_, _) => await store.PutAsync(keys[Random.Shared.Next(Keys)], value) != default,

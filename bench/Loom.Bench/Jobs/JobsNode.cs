@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using Loom.Bench.Cluster;
-using Loom.Raft;
 
 namespace Loom.Bench.Jobs;
 
@@ -55,7 +54,7 @@ internal sealed class JobsNode(ILoomReplica store)
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
-    private string Leads() => store.Status.Raft.Role == NodeRole.Leader ? "yes" : "no";
+    private string Leads() => store.Status.Raft.Role == ReplicaRole.Leader ? "yes" : "no";
 
     private async Task<object> DoAsync(string line)
     {

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Loom.Bench.Wan;
-using Loom.Raft;
 using static System.FormattableString;
 
 namespace Loom.Bench.Jobs;
@@ -21,8 +20,8 @@ internal static class StepsAtScale
             token
         );
         await stores[0].ReadBarrierAsync(token);
-        double onLeader = await MedianAsync(stores.First(store => store.Status.Raft.Role == NodeRole.Leader));
-        double onFollower = await MedianAsync(stores.First(store => store.Status.Raft.Role != NodeRole.Leader));
+        double onLeader = await MedianAsync(stores.First(store => store.Status.Raft.Role == ReplicaRole.Leader));
+        double onFollower = await MedianAsync(stores.First(store => store.Status.Raft.Role != ReplicaRole.Leader));
         await Task.WhenAll(stores.Select(store => store.DisposeAsync().AsTask()));
         return Invariant(
             $"A step with {RoundTrip} ms between datacenters, median of {steps} in a row: {onLeader:0.0} ms in the leader ({onLeader / RoundTrip:0.00} round trips), and {onFollower:0.0} ms in a follower ({onFollower / RoundTrip:0.00})."

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Loom.Bench.Cluster;
-using Loom.Raft;
 using Loom.TestSupport;
 
 namespace Loom.Bench.Wan;
@@ -52,27 +51,25 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
         return await Task.WhenAll(
             members.Select(
                 (member, i) =>
-                    LoomStore
-                        .OpenAsync(
-                            new LoomOptions
-                            {
-                                Name = member.Name,
-                                Datacenter = member.Datacenter,
-                                DataDirectory = Path.Combine(root, member.Name),
-                                InitialCluster = members,
-                                ListenPeerUrls = [$"http://127.0.0.1:{ports[i]}"],
-                                ReadLeases = leases,
-                                PreferredDatacenters = [LoomNodePeer.DatacenterOf(Links.Leader)],
-                                TestPeerDelays = Enumerable
-                                    .Range(0, 3)
-                                    .Where(other => other != i)
-                                    .ToDictionary(LoomNodePeer.DatacenterOf, other =>
-                                        TimeSpan.FromMilliseconds(links.Between(i, other) / 2.0)
-                                    ),
-                            },
-                            token
-                        )
-                        .AsTask()
+                    LoomStore.OpenAsync(
+                        new LoomOptions
+                        {
+                            Name = member.Name,
+                            Datacenter = member.Datacenter,
+                            DataDirectory = Path.Combine(root, member.Name),
+                            InitialCluster = members,
+                            ListenPeerUrls = [$"http://127.0.0.1:{ports[i]}"],
+                            ReadLeases = leases,
+                            PreferredDatacenters = [LoomNodePeer.DatacenterOf(Links.Leader)],
+                            TestPeerDelays = Enumerable
+                                .Range(0, 3)
+                                .Where(other => other != i)
+                                .ToDictionary(LoomNodePeer.DatacenterOf, other =>
+                                    TimeSpan.FromMilliseconds(links.Between(i, other) / 2.0)
+                                ),
+                        },
+                        token
+                    )
             )
         );
     }
@@ -129,7 +126,7 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
 
     public void RequireLeader()
     {
-        if (stores[Links.Leader].Status.Raft.Role != NodeRole.Leader)
+        if (stores[Links.Leader].Status.Raft.Role != ReplicaRole.Leader)
         {
             throw new InvalidOperationException("The leader has changed, so the ratios would be wrong. Run again.");
         }
@@ -154,7 +151,7 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
                 await stores[0]
                     .TransactAsync(new Transaction([], [.. keys.Select(key => new PutOperation(key, Value))], []), stop)
         );
-        LoomStore leader = stores.Single(store => store.Status.Raft.Role == NodeRole.Leader);
+        LoomStore leader = stores.Single(store => store.Status.Raft.Role == ReplicaRole.Leader);
         await leader.Cluster.TransferLeadershipAsync(stores[Links.Leader].Status.Raft.MemberId, token);
     }
 }

@@ -22,7 +22,7 @@ internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit
         {
             IAsyncEnumerator<AuditRecord> records = callers
                 .For(context)
-                .Diagnostics.AuditAsync(Query(request), ending.Token)
+                .Diagnostics.ReadAuditAsync(Query(request), ending.Token)
                 .GetAsyncEnumerator(ending.Token);
             await using (records)
             {
@@ -68,12 +68,12 @@ internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit
     private static AuditQuery Query(ReadAuditRequest request) =>
         new()
         {
-            After = request.After,
+            AfterCursor = request.After,
             Since = UnixMicros.ToTime(request.SinceMicros),
             User = request.User.Length > 0 ? request.User : null,
-            Prefix = request.Prefix.Length > 0 ? request.Prefix : null,
+            KeyPrefix = request.Prefix.Length > 0 ? request.Prefix : null,
             Follow = request.Follow,
-            Local = request.Local,
+            LocalOnly = request.Local,
         };
 
     private static AuditEntry Entry(AuditRecord record) =>
@@ -87,7 +87,7 @@ internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit
             User = record.User ?? "",
             Operation = record.Operation,
             Details = { record.Details.Select(detail => new AuditDetail { Name = detail.Key, Text = detail.Value }) },
-            Written = { record.Written.Select(UnsafeByteOperations.UnsafeWrap) },
-            Deleted = { record.Deleted.Select(UnsafeByteOperations.UnsafeWrap) },
+            Written = { record.WrittenKeys.Select(UnsafeByteOperations.UnsafeWrap) },
+            Deleted = { record.DeletedKeys.Select(UnsafeByteOperations.UnsafeWrap) },
         };
 }

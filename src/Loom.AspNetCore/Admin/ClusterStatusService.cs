@@ -25,7 +25,7 @@ internal sealed class ClusterStatusService(Callers callers, ClientPort port) : C
     {
         MembershipChange change = MemberChangeText.Read(request);
         ILoomReplica store = await callers.RequireRootAsync(context);
-        string token = store.Cluster.Token;
+        string token = store.Cluster.ClusterToken;
         Raft.Configuration members;
         string placement;
         if (request.DryRun)
@@ -49,7 +49,7 @@ internal sealed class ClusterStatusService(Callers callers, ClientPort port) : C
             );
         }
 
-        LoomStatus after = store.Status with { Configuration = members, Placement = placement };
+        LoomStatus after = store.Status with { Configuration = members, FaultTolerance = placement };
         return new ChangeMembersResponse { Report = Report(store, after), ClusterToken = token };
     }
 
@@ -62,8 +62,8 @@ internal sealed class ClusterStatusService(Callers callers, ClientPort port) : C
             {
                 Name = one.Name,
                 Value = one.Value,
-                Shared = one.IsShared,
-                Allowed = one.Allowed,
+                Shared = one.IsClusterWide,
+                Allowed = one.AllowedValues,
             })
         );
         return response;
@@ -90,8 +90,8 @@ internal sealed class ClusterStatusService(Callers callers, ClientPort port) : C
             );
         return new ChangeSettingResponse
         {
-            Before = change.Before,
-            After = change.After,
+            Before = change.OldValue,
+            After = change.NewValue,
             Effect = change.Effect,
         };
     }

@@ -11,7 +11,7 @@ internal sealed class EventsService(Callers callers) : Events.EventsBase
     public override async Task<ListEventsResponse> List(ListEventsRequest request, ServerCallContext context)
     {
         ILoomReplica store = callers.For(context);
-        IReadOnlyList<LoomEvent> events = await store.Diagnostics.EventsAsync(
+        IReadOnlyList<LoomEvent> events = await store.Diagnostics.GetEventsAsync(
             UnixMicros.ToTime(request.SinceMicros),
             context.CancellationToken
         );

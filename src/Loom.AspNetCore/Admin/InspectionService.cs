@@ -38,7 +38,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             DoctorRpc.Wait(request.WaitMilliseconds),
             context.CancellationToken
         );
-        IReadOnlyList<LoomEvent> events = await store.Diagnostics.EventsAsync(
+        IReadOnlyList<LoomEvent> events = await store.Diagnostics.GetEventsAsync(
             DateTimeOffset.UtcNow.AddDays(-1),
             context.CancellationToken
         );

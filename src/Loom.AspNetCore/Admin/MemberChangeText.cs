@@ -3,6 +3,7 @@ using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Store.Options;
+using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 
 namespace Loom.AspNetCore.Admin;
 

@@ -27,7 +27,7 @@ internal sealed class WritesService(Callers callers) : Writes.WritesBase
 
         SlowWrites slow = await callers
             .For(context)
-            .Diagnostics.SlowestWritesAsync(
+            .Diagnostics.GetSlowestWritesAsync(
                 request.Limit == 0 ? DefaultLimit : request.Limit,
                 within == TimeSpan.Zero ? null : within,
                 context.CancellationToken

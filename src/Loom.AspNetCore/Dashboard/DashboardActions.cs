@@ -5,6 +5,7 @@ using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Errors;
 using Loom.Client.Protos.Admin;
 using Loom.Raft;
+using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -57,8 +58,8 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
                 {
                     ["name"] = one.Name,
                     ["value"] = one.Value,
-                    ["shared"] = one.IsShared,
-                    ["allowed"] = one.Allowed,
+                    ["shared"] = one.IsClusterWide,
+                    ["allowed"] = one.AllowedValues,
                 })
             ),
         };
@@ -76,7 +77,7 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
         if (call.IsSet("apply"))
         {
             change = await call.Store.Cluster.ChangeSettingAsync(name, value, risk, call.Token);
-            Log(connection, $"Set {name} to '{change.After}'");
+            Log(connection, $"Set {name} to '{change.NewValue}'");
         }
         else
         {
@@ -85,8 +86,8 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
 
         return new JsonObject
         {
-            ["before"] = change.Before,
-            ["after"] = change.After,
+            ["before"] = change.OldValue,
+            ["after"] = change.NewValue,
             ["effect"] = change.Effect,
         };
     }
@@ -118,7 +119,7 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
             Log(connection, $"Transfer leadership to {target.Id}");
         }
 
-        return Response(status.Configuration, status.Placement);
+        return Response(status.Configuration, status.FaultTolerance);
     }
 
     private static JsonObject Response(Configuration members, string? placement) =>

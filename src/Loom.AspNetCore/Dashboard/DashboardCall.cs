@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
-using Loom.Raft;
 
 namespace Loom.AspNetCore.Dashboard;
 

@@ -72,11 +72,11 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["leader"] = seen.HasLeader ? raft.Leader.ToString() : null,
             ["term"] = raft.Term,
             ["noQuorum"] = raft.NoQuorum,
-            ["placement"] = raft.IsObserver || seen.IsStateAtRisk ? "" : status.Placement,
+            ["placement"] = raft.IsObserver || seen.IsStateAtRisk ? "" : status.FaultTolerance,
             ["problem"] = raft.Failure ?? (raft.ClusterId == 0 || raft.IsObserver ? raft.Problem : null),
             ["revision"] = status.Revision.Number,
             ["compacted"] = status.CompactRevision.Number,
-            ["keys"] = status.Keys,
+            ["keys"] = status.KeyCount,
             ["size"] = status.SizeInUseBytes,
             ["quota"] = status.QuotaBytes,
             ["readLeases"] = status.Configuration.ReadLeaseDuration > TimeSpan.Zero,
@@ -84,7 +84,7 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
                 status.Alarms.Select(alarm => new JsonObject
                 {
                     ["kind"] = alarm.Kind.ToString().ToUpperInvariant(),
-                    ["member"] = alarm.Member.ToString(),
+                    ["member"] = alarm.MemberId.ToString(),
                 })
             ),
             ["members"] = DashboardCall.List(
@@ -120,7 +120,7 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
                     .Where(response => response.Value.Report is { Warnings.Count: > 0 })
                     .Select(response => response.Key),
             ],
-            Placement = status.Placement,
+            Placement = status.FaultTolerance,
         };
     }
 

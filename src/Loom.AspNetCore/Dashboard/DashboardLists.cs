@@ -120,7 +120,7 @@ internal sealed class DashboardLists(ILoomReplica store)
     public async Task<JsonObject> EventsAsync(DashboardCall call)
     {
         await call.Store.Auth.RequireRootAsync(call.Token);
-        IReadOnlyList<LoomEvent> events = await store.Diagnostics.EventsAsync(
+        IReadOnlyList<LoomEvent> events = await store.Diagnostics.GetEventsAsync(
             DateTimeOffset.UtcNow.AddDays(-1),
             call.Token
         );

@@ -13,10 +13,10 @@ internal sealed class DashboardLogin(Logins logins)
     public static async Task<JsonObject> GrantsAsync(DashboardCall call)
     {
         List<KeyRange> ranges = [];
-        AuthNames roles = await call.Store.Auth.GetUserAsync(call.Text("user"), call.Token);
+        AuthNames roles = await call.Store.Auth.GetUserRolesAsync(call.Text("user"), call.Token);
         foreach (string name in roles.Names.TakeWhile(_ => ranges.Count < MostGrants))
         {
-            AuthPermissions role = await call.Store.Auth.GetRoleAsync(name, call.Token);
+            AuthPermissions role = await call.Store.Auth.GetRolePermissionsAsync(name, call.Token);
             ranges.AddRange(role.Permissions.Where(may => may.Kind != PermissionKind.Write).Select(may => may.Range));
         }
 

@@ -232,7 +232,7 @@ internal sealed class LoomDashboard
             _ when exception
                     is MembershipException
                     {
-                        Refusal: Raft.MembershipRefusal.LessTolerance or Raft.MembershipRefusal.QuorumInOneDatacenter
+                        Reason: MembershipRefusal.LessTolerance or MembershipRefusal.QuorumInOneDatacenter
                     } => StatusCodes.Status428PreconditionRequired,
             LoomErrorCode.MembershipRefused => StatusCodes.Status409Conflict,
             LoomErrorCode.InvalidRequest or LoomErrorCode.EmptyKey or LoomErrorCode.FutureRevision =>

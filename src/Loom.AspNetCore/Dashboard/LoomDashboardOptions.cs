@@ -6,12 +6,16 @@ namespace Loom.AspNetCore;
 /// </summary>
 public sealed class LoomDashboardOptions
 {
-    /// <summary>False: there is no page, and <c>/loom</c> is left to the application. Default: true.</summary>
+    /// <summary>
+    /// Whether the dashboard is served. If it is false, the path <c>/loom</c> is left to the application. The default
+    /// is true.
+    /// </summary>
     public bool Enabled { get; set; } = true;
 
     /// <summary>
-    /// More host names, without ports, under which a browser may open the dashboard without TLS. Default: none.
-    /// Addresses, <c>localhost</c> and the hosts of the advertised client URLs always work. Other names get status 421.
+    /// Further host names, without ports, under which a browser may open the dashboard without TLS. IP addresses,
+    /// <c>localhost</c> and the hosts of the advertised client URLs always work. Other names get status 421, which
+    /// guards against DNS rebinding.
     /// </summary>
     public IList<string> Hosts { get; } = [];
 }

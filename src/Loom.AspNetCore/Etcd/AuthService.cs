@@ -34,7 +34,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context
     ) => ReadAsync(context, async auth =>
         {
-            AuthStatus status = await auth.StatusAsync(CancellationToken.None);
+            AuthStatus status = await auth.GetStatusAsync(CancellationToken.None);
             return new Wire.AuthStatusResponse
             {
                 Header = headers.At(status.Revision),
@@ -77,7 +77,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context
     ) => ReadAsync(context, async auth =>
         {
-            AuthNames roles = await auth.GetUserAsync(request.Name, CancellationToken.None);
+            AuthNames roles = await auth.GetUserRolesAsync(request.Name, CancellationToken.None);
             return new Wire.AuthUserGetResponse { Header = headers.At(roles.Revision), Roles = { roles.Names } };
         });
 
@@ -108,7 +108,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
             context,
             async auth =>
                 context.RequestHeaders.Get(CallMetadata.RequirePassword) is not null
-                && (await auth.GetUserAsync(request.Name, CancellationToken.None)).HasNoPassword
+                && (await auth.GetUserRolesAsync(request.Name, CancellationToken.None)).HasNoPassword
                     ? throw new LoomException(
                         LoomErrorCode.NoPasswordUser,
                         "The user was added without a password, and cannot get one. Nothing was changed. Add another user with a password and the same roles."
@@ -152,7 +152,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context
     ) => ReadAsync(context, async auth =>
         {
-            AuthPermissions role = await auth.GetRoleAsync(request.Role, CancellationToken.None);
+            AuthPermissions role = await auth.GetRolePermissionsAsync(request.Role, CancellationToken.None);
             return new Wire.AuthRoleGetResponse
             {
                 Header = headers.At(role.Revision),
@@ -221,10 +221,10 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
 
     private Task<T> CallAsync<T>(
         ServerCallContext context,
-        Func<ILoomReplicaAuth, ValueTask<Revision>> call,
+        Func<ILoomAuth, Task<Revision>> call,
         Func<Wire.ResponseHeader, T> response
     ) => ReadAsync(context, async auth => response(headers.At(await call(auth))));
 
-    private Task<T> ReadAsync<T>(ServerCallContext context, Func<ILoomReplicaAuth, Task<T>> call) =>
+    private Task<T> ReadAsync<T>(ServerCallContext context, Func<ILoomAuth, Task<T>> call) =>
         call(callers.For(context).Auth);
 }

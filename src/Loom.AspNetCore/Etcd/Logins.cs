@@ -37,17 +37,15 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         ?? LoomIdentity.FromToken(token);
 
     /// <exception cref="LoomException">The password is wrong, or this member cannot check it.</exception>
-    public async Task<AuthToken> LogInAsync(
-        ILoomReplicaAuth auth,
-        LoginRequest request,
-        CancellationToken cancellationToken
-    )
+    public async Task<AuthToken> LogInAsync(ILoomAuth auth, LoginRequest request, CancellationToken cancellationToken)
     {
+        // Only a replica can check a password, and only a replica serves logins.
+        LoomAuth ofReplica = (LoomAuth)auth;
         try
         {
             return request.AllowsLocal
-                ? await WithFallbackAsync(auth, request, cancellationToken)
-                : await WithQuorumAsync(auth, request, cancellationToken);
+                ? await WithFallbackAsync(ofReplica, request, cancellationToken)
+                : await WithQuorumAsync(ofReplica, request, cancellationToken);
         }
         catch (LoomException exception)
             when (exception.Code is LoomErrorCode.AuthenticationFailed or LoomErrorCode.NoPasswordUser)
@@ -57,7 +55,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         }
     }
 
-    private async Task<AuthToken> WithQuorumAsync(ILoomReplicaAuth auth, LoginRequest request, CancellationToken token)
+    private async Task<AuthToken> WithQuorumAsync(LoomAuth auth, LoginRequest request, CancellationToken token)
     {
         if (signed is null)
         {
@@ -69,11 +67,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         return new AuthToken(right.Revision, signed.Issue(request.User, right.AuthRevision));
     }
 
-    private async Task<AuthToken> WithFallbackAsync(
-        ILoomReplicaAuth auth,
-        LoginRequest request,
-        CancellationToken token
-    )
+    private async Task<AuthToken> WithFallbackAsync(LoomAuth auth, LoginRequest request, CancellationToken token)
     {
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(token);
         timeout.CancelAfter(QuorumTimeout);

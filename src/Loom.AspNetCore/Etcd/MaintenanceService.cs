@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Raft;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
@@ -27,7 +26,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             RaftIndex = (ulong)status.Raft.CommitIndex,
             RaftTerm = (ulong)status.Raft.Term,
             RaftAppliedIndex = (ulong)status.Raft.AppliedIndex,
-            IsLearner = status.Raft.Role == NodeRole.Learner,
+            IsLearner = status.Raft.Role == ReplicaRole.Learner,
             StorageVersion = version.Storage,
             DbSizeQuota = status.QuotaBytes,
 
@@ -57,7 +56,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     public override async Task<Wire.HashKVResponse> HashKV(Wire.HashKVRequest request, ServerCallContext context)
     {
         ILoomReplica store = callers.For(context);
-        HashResult result = await store.Maintenance.HashAsync(
+        HashResult result = await store.Maintenance.ComputeHashAsync(
             new Revision(request.Revision),
             context.CancellationToken
         );
@@ -66,7 +65,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             Header = headers.At(result.Revision),
             Hash = result.Hash,
             CompactRevision = result.CompactRevision.Number,
-            HashRevision = result.HashRevision.Number,
+            HashRevision = result.HashedRevision.Number,
         };
     }
 
@@ -76,7 +75,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     /// </summary>
     public override async Task<Wire.HashResponse> Hash(Wire.HashRequest request, ServerCallContext context)
     {
-        HashResult result = await callers.For(context).Maintenance.HashAsync(default, context.CancellationToken);
+        HashResult result = await callers.For(context).Maintenance.ComputeHashAsync(default, context.CancellationToken);
         return new Wire.HashResponse { Header = headers.At(result.Revision), Hash = result.Hash };
     }
 
@@ -124,13 +123,12 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         bool raises = request.Action == Wire.AlarmRequest.Types.AlarmAction.Activate;
         foreach (AlarmKind kind in AlarmTranslation.Kinds(request.Alarm, raises))
         {
-            Alarm? changed = raises
-                ? await store.Maintenance.RaiseAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
-                : await store.Maintenance.DisarmAlarmAsync(
-                    kind,
-                    new MemberId(request.MemberID),
-                    CancellationToken.None
-                );
+            Alarm? changed = await store.Maintenance.SetAlarmAsync(
+                kind,
+                new MemberId(request.MemberID),
+                raises,
+                CancellationToken.None
+            );
             response.Header = headers.At(store.Status.Revision);
             if (changed is { } alarm && response.Alarms.Count == 0)
             {

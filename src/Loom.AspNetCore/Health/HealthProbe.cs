@@ -1,5 +1,4 @@
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Raft;
 
 namespace Loom.AspNetCore.Health;
 
@@ -34,7 +33,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
 
     public bool HasLeader => Status?.Raft.ExpectsLeader == true;
 
-    public bool IsLearner => Status?.Raft.Role == NodeRole.Learner;
+    public bool IsLearner => Status?.Raft.Role == ReplicaRole.Learner;
 
     private LoomStatus? Status
     {
@@ -67,7 +66,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
             .All([.. status.Alarms.Where(alarm => alarm.Kind != AlarmKind.LowDisk)])
             .Select(alarm => AlarmTranslation.Name(alarm.Alarm))
             .Concat(
-                status.SpaceRefusal is null ? [] : [AlarmTranslation.Name(Loom.Client.Protos.Etcd.AlarmType.Nospace)]
+                status.LowDiskReason is null ? [] : [AlarmTranslation.Name(Loom.Client.Protos.Etcd.AlarmType.Nospace)]
             )
             .FirstOrDefault(name => !isExcluded(name));
     }
@@ -82,7 +81,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
     /// one, and a restart would not hasten that.
     /// </summary>
     public string? SerializableRead() =>
-        Failure ?? (Status?.Raft.Role == NodeRole.Stopped ? "the store is stopped" : null);
+        Failure ?? (Status?.Raft.Role == ReplicaRole.Stopped ? "the store is stopped" : null);
 
     /// <summary>Whether a local read is served, now.</summary>
     public string? LocalRead() => SerializableRead() ?? Readiness.ReadRefusal(store);

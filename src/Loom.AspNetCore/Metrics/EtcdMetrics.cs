@@ -52,12 +52,12 @@ internal sealed class EtcdMetrics(ILoomReplica store, MeterReadings readings, Et
         text.Gauge(
             "etcd_server_is_leader",
             "Whether or not this member is a leader. 1 if is, 0 otherwise.",
-            raft.Role == NodeRole.Leader ? 1 : 0
+            raft.Role == ReplicaRole.Leader ? 1 : 0
         );
         text.Gauge(
             "etcd_server_is_learner",
             "Whether or not this member is a learner. 1 if is, 0 otherwise.",
-            raft.Role == NodeRole.Learner ? 1 : 0
+            raft.Role == ReplicaRole.Learner ? 1 : 0
         );
         text.Counter(
             "etcd_server_leader_changes_seen_total",
@@ -144,8 +144,8 @@ internal sealed class EtcdMetrics(ILoomReplica store, MeterReadings readings, Et
             "Total size of the underlying database logically in use in bytes.",
             status.SizeInUseBytes
         );
-        text.Gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", status.Keys);
-        text.Gauge("etcd_debugging_mvcc_watcher_total", "Total number of watchers.", status.Watches);
+        text.Gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", status.KeyCount);
+        text.Gauge("etcd_debugging_mvcc_watcher_total", "Total number of watchers.", status.WatchCount);
         text.Gauge("etcd_debugging_mvcc_current_revision", "The current revision of store.", status.Revision.Number);
         text.Gauge(
             "etcd_debugging_mvcc_compact_revision",
@@ -162,7 +162,7 @@ internal sealed class EtcdMetrics(ILoomReplica store, MeterReadings readings, Et
             text.Sample(
                 "etcd_server_alarms",
                 1,
-                ("server_id", alarm.Member.ToString()),
+                ("server_id", alarm.MemberId.ToString()),
                 ("alarm_type", alarm.Kind.ToString().ToUpperInvariant())
             );
         }

@@ -1,6 +1,17 @@
 namespace Loom.Administration;
 
-/// <summary>What a role permits, by range.</summary>
-/// <param name="Revision">The store's revision then.</param>
-/// <param name="Permissions">Each range once.</param>
-public sealed record AuthPermissions(Revision Revision, IReadOnlyList<Permission> Permissions);
+/// <summary>The permissions of one role.</summary>
+public sealed record AuthPermissions
+{
+    internal AuthPermissions(Revision revision, IReadOnlyList<Permission> permissions)
+    {
+        Revision = revision;
+        Permissions = permissions;
+    }
+
+    /// <summary>The revision of the store at the time of the call.</summary>
+    public Revision Revision { get; }
+
+    /// <summary>One permission for each range of keys that the role was granted.</summary>
+    public IReadOnlyList<Permission> Permissions { get; }
+}

@@ -1,14 +1,16 @@
 namespace Loom.Administration;
 
-/// <summary>Whether callers are asked who they are.</summary>
+/// <summary>Says whether a cluster requires its callers to log in.</summary>
 public sealed record AuthStatus
 {
-    /// <summary>The store's revision then.</summary>
+    /// <summary>The revision of the store at the time of the call.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>They are.</summary>
+    /// <summary>Whether authentication is enabled, so that each caller needs a login and a permission.</summary>
     public required bool IsEnabled { get; init; }
 
-    /// <summary>Counts changes of users and roles.</summary>
+    /// <summary>
+    /// A counter that grows with each change of users or roles. It is unrelated to <see cref="Revision"/>.
+    /// </summary>
     public required long AuthRevision { get; init; }
 }

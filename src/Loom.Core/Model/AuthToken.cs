@@ -1,10 +1,22 @@
 namespace Loom.Administration;
 
-/// <summary>What a user gets for his password.</summary>
-/// <param name="Revision">The store's revision then.</param>
-/// <param name="Text">To be shown with each call; keep it as you keep a password.</param>
-public sealed record AuthToken(Revision Revision, string Text)
+/// <summary>
+/// The proof of a login, from <see cref="ILoomAuth.AuthenticateAsync(string, string, CancellationToken)"/>.
+/// </summary>
+public sealed record AuthToken
 {
-    /// <summary>Without the token: it must not get into a log.</summary>
+    internal AuthToken(Revision revision, string text)
+    {
+        Revision = revision;
+        Text = text;
+    }
+
+    /// <summary>The revision of the store at the time of the call.</summary>
+    public Revision Revision { get; }
+
+    /// <summary>The token itself, for <see cref="LoomIdentity.FromToken"/>. Keep it as secret as a password.</summary>
+    public string Text { get; }
+
+    /// <summary>Describes the login without <see cref="Text"/>, so that the token cannot get into a log.</summary>
     public override string ToString() => $"AuthToken {{ Revision = {Revision} }}";
 }

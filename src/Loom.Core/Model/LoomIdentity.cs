@@ -6,11 +6,10 @@ using Loom.Store.Model;
 namespace Loom;
 
 /// <summary>
-/// On whose behalf a call is made (<see cref="ILoomStore.As"/>). The process that embeds a store is trusted: what it
-/// calls on the store itself has every right. A server in front of the store gives each of its callers a view with the
-/// caller's identity instead.
+/// Says on whose behalf calls are made. The process that embeds a store has every right, so a server passes the
+/// identity of each of its callers to <see cref="ILoomStore.As"/>, and gets a store with only the rights of that user.
 /// </summary>
-/// <remarks>While authentication is not enabled an identity changes nothing.</remarks>
+/// <remarks>While authentication is disabled, every identity has every right.</remarks>
 public sealed class LoomIdentity
 {
     private LoomIdentity(string? user, string? token)
@@ -28,7 +27,7 @@ public sealed class LoomIdentity
         }
     }
 
-    /// <summary>A caller of whom nothing is known. With authentication enabled nothing is permitted to it.</summary>
+    /// <summary>A caller that has not logged in. Once authentication is enabled, it has no rights.</summary>
     public static LoomIdentity Anonymous { get; } = new(null, null);
 
     /// <summary>
@@ -52,9 +51,10 @@ public sealed class LoomIdentity
     internal ReadOnlyMemory<byte> TokenDigest { get; }
 
     /// <summary>
-    /// The user who was given this token. One that has ended, or never was, has no rights. See
-    /// <see cref="ILoomStore.As"/> for how long a view has them.
+    /// Returns the identity of the user who got this token at a login. The token is not checked here: if it is invalid
+    /// or has expired, calls with the identity fail with <see cref="LoomErrorCode.InvalidToken"/>.
     /// </summary>
+    /// <param name="token">The <see cref="AuthToken.Text"/> of the login.</param>
     public static LoomIdentity FromToken(string token)
     {
         ArgumentNullException.ThrowIfNull(token);
@@ -62,8 +62,10 @@ public sealed class LoomIdentity
     }
 
     /// <summary>
-    /// A user, by name, without a password: for a process that has made sure by its own means who calls.
+    /// Returns the identity of a user without checking a password. Use it only after your application has authenticated
+    /// the caller by its own means.
     /// </summary>
+    /// <param name="name">The name of a user of the store.</param>
     public static LoomIdentity FromUser(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -74,7 +76,7 @@ public sealed class LoomIdentity
     /// A user whose password was right at an auth revision, as a signed token says that your process has checked. It
     /// stands until the user is deleted or has another password, or authentication is disabled.
     /// </summary>
-    public static LoomIdentity FromUser(string name, long authRevision)
+    internal static LoomIdentity FromUser(string name, long authRevision)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         return new(null, null) { Statement = new KnownToken(name, authRevision, 0) };

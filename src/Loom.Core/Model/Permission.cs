@@ -1,6 +1,22 @@
 namespace Loom.Administration;
 
-/// <summary>What a role permits on a range of keys.</summary>
-/// <param name="Kind">Reading, writing or both.</param>
-/// <param name="Range">The keys. A range between two keys must not be empty: its End is above its Start.</param>
-public sealed record Permission(PermissionKind Kind, KeyRange Range);
+/// <summary>
+/// The right to read or write a range of keys. Give it to a role with <see cref="ILoomAuth.GrantPermissionAsync"/>.
+/// </summary>
+public sealed record Permission
+{
+    /// <summary>
+    /// Describes a permission, such as <c>new Permission(PermissionKind.Read, KeyRange.Prefix("team/"))</c>.
+    /// </summary>
+    public Permission(PermissionKind kind, KeyRange range)
+    {
+        Kind = kind;
+        Range = range;
+    }
+
+    /// <summary>Whether the keys may be read, written, or both.</summary>
+    public PermissionKind Kind { get; init; }
+
+    /// <summary>The keys to which the permission applies. An empty range cannot be granted.</summary>
+    public KeyRange Range { get; init; }
+}

@@ -2,16 +2,18 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Administration;
 
-/// <summary>What a permission permits. Values are etcd's, and are stored: never renumber.</summary>
+/// <summary>What a <see cref="Permission"/> allows on its keys.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PermissionKind>))]
 public enum PermissionKind : byte
 {
-    /// <summary>Reading and watching.</summary>
+    // The numbers are etcd's, and are stored: never renumber.
+
+    /// <summary>Allows reading and watching the keys.</summary>
     Read = 0,
 
-    /// <summary>Putting and deleting; not reading.</summary>
+    /// <summary>Allows putting and deleting the keys, but not reading them.</summary>
     Write = 1,
 
-    /// <summary>Both.</summary>
+    /// <summary>Allows reading, watching, putting and deleting the keys.</summary>
     ReadWrite = 2,
 }

@@ -60,7 +60,7 @@ internal sealed class RaftMetrics : IDisposable
             () => status() is { Leader.IsNone: false, NoQuorum: false } ? 1 : 0,
             "1: a leader with a quorum is known."
         );
-        meter.Gauge("loom.raft.is_leader", () => status().Role == NodeRole.Leader ? 1 : 0, "1: this member leads.");
+        meter.Gauge("loom.raft.is_leader", () => status().Role == ReplicaRole.Leader ? 1 : 0, "1: this member leads.");
         _ = meter.CreateObservableCounter(
             "loom.raft.leader_changes",
             leaderChanges,

@@ -16,7 +16,10 @@ internal static class Draining
     public static async Task RunAsync(HostContext context, StatusBoard board, WaitingCalls calls)
     {
         context.Inbox.Post(IntakeStopped.Instance);
-        if (board.Status.Role == NodeRole.Leader && board.Configuration.Voters.Any(id => id != board.Status.MemberId))
+        if (
+            board.Status.Role == ReplicaRole.Leader
+            && board.Configuration.Voters.Any(id => id != board.Status.MemberId)
+        )
         {
             await TransferLeadershipAsync(context, calls).ConfigureAwait(false);
         }

@@ -219,7 +219,7 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
 
     protected void PublishEnd()
     {
-        NodeRole role = Board.HasFailed ? NodeRole.Failed : NodeRole.Stopped;
+        ReplicaRole role = Board.HasFailed ? ReplicaRole.Failed : ReplicaRole.Stopped;
         Board.Publish(Board.Status with { Role = role }, Board.Configuration);
     }
 }

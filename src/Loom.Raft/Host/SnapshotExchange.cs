@@ -104,7 +104,7 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
             return new SnapshotRefusal(
                 RefusalReason.Fetching,
                 "it needs a snapshot itself",
-                fetcher.Progress?.Bytes ?? 0
+                fetcher.Progress?.ReceivedBytes ?? 0
             );
         }
         if (status.AppliedIndex >= minIndex)

@@ -67,7 +67,7 @@ internal sealed class StateCaptures(RaftHost host, RaftNodeOptions options)
             { QuarantinedAt: > 0 and var wrongAt } => RaftException.Corruption(
                 $"The state of this member differs from that of the majority at entry {wrongAt}: it is not given away. Take it from another member."
             ),
-            { Role: NodeRole.Stopped } or { AppliedIndex: > 0 } => CallErrors.Of(
+            { Role: ReplicaRole.Stopped } or { AppliedIndex: > 0 } => CallErrors.Of(
                 RaftErrorCode.Stopped,
                 WriteOutcome.NotApplied
             ),

@@ -44,7 +44,7 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
     {
         cause = failure;
         hasFailed = true;
-        Publish(status with { Role = NodeRole.Failed, Failure = failure.Message }, inForce);
+        Publish(status with { Role = ReplicaRole.Failed, Failure = failure.Message }, inForce);
     }
 
     public void Publish(RaftNodeStatus next, Configuration configuration)
@@ -122,7 +122,7 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
             {
                 throw new RaftException(RaftErrorCode.Failed, $"This member has failed: {now.Failure}", inner: cause);
             }
-            if (now.Role == NodeRole.Stopped)
+            if (now.Role == ReplicaRole.Stopped)
             {
                 throw CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied);
             }

@@ -17,6 +17,9 @@ public sealed record Configuration(
     IReadOnlyList<MemberId> OutgoingVoters
 )
 {
+    /// <summary>A configuration without members.</summary>
+    internal static Configuration Empty { get; } = new(PlacementGoal.Majority, [], []);
+
     /// <summary>
     /// Version of the protocol between members that all members follow, and of what may stand in the log. It rises
     /// only when a caller changes the setting "feature-level", and never falls.

@@ -12,8 +12,8 @@ public sealed record RaftNodeStatus
     public MemberId MemberId { get; init; }
 
     /// <summary>What this member does now.</summary>
-    [JsonConverter(typeof(NodeRoleText))]
-    public NodeRole Role { get; init; }
+    [JsonConverter(typeof(ReplicaRoleText))]
+    public ReplicaRole Role { get; init; }
 
     /// <summary>Current term.</summary>
     public long Term { get; init; }

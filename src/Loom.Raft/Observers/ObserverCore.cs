@@ -72,10 +72,10 @@ internal sealed class ObserverCore
             ClusterId = clusterId,
             MemberId = options.Id,
             Role =
-                effects.Failure is not null ? NodeRole.Failed
-                : isStopped ? NodeRole.Stopped
-                : clusterId == 0 ? NodeRole.Forming
-                : NodeRole.Observer,
+                effects.Failure is not null ? ReplicaRole.Failed
+                : isStopped ? ReplicaRole.Stopped
+                : clusterId == 0 ? ReplicaRole.Forming
+                : ReplicaRole.Observer,
             Source = Source,
             Term = view.Term,
             Leader = Source.IsNone ? MemberId.None : view.Leader,

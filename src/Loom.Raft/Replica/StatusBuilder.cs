@@ -41,8 +41,8 @@ internal sealed class StatusBuilder(
             ClusterId = options.ClusterId,
             MemberId = options.Id,
             Role =
-                effects.Failure is not null ? NodeRole.Failed
-                : gate.IsStopped && core.Role != RaftRole.Leader ? NodeRole.Stopped
+                effects.Failure is not null ? ReplicaRole.Failed
+                : gate.IsStopped && core.Role != RaftRole.Leader ? ReplicaRole.Stopped
                 : RoleHere(),
             Term = core.Term,
             Leader = core.Leader,
@@ -117,17 +117,17 @@ internal sealed class StatusBuilder(
         return cuts.Count == 0 ? [] : [.. cuts.Distinct()];
     }
 
-    private NodeRole RoleHere() =>
+    private ReplicaRole RoleHere() =>
         core.Role switch
         {
-            RaftRole.Leader => NodeRole.Leader,
-            RaftRole.Candidate or RaftRole.PreCandidate when core.Leader.IsNone => NodeRole.Candidate,
+            RaftRole.Leader => ReplicaRole.Leader,
+            RaftRole.Candidate or RaftRole.PreCandidate when core.Leader.IsNone => ReplicaRole.Candidate,
             _ => core.Configuration.Find(options.Id)?.Role switch
             {
-                MemberRole.Standby or MemberRole.Suspended => NodeRole.Standby,
-                MemberRole.Voter => NodeRole.Follower,
+                MemberRole.Standby or MemberRole.Suspended => ReplicaRole.Standby,
+                MemberRole.Voter => ReplicaRole.Follower,
                 // A newcomer is a learner that the leader has not taken in yet (E1).
-                _ => NodeRole.Learner,
+                _ => ReplicaRole.Learner,
             },
         };
 }

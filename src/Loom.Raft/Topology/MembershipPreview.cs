@@ -40,7 +40,7 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
             .. status.MissingMembers,
             .. status
                 .Peers.Where(p =>
-                    !p.Connected && (status.Role == NodeRole.Leader || current.Find(p.Id)?.Role != MemberRole.Voter)
+                    !p.Connected && (status.Role == ReplicaRole.Leader || current.Find(p.Id)?.Role != MemberRole.Voter)
                 )
                 .Select(p => p.Id),
         ];
@@ -62,7 +62,7 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
                 : status.Peers.FirstOrDefault(p => p.Id == id && p.Connected)?.ProtocolVersion ?? 0;
 
         bool IsInStep(MemberId id) =>
-            status.Role != NodeRole.Leader
+            status.Role != ReplicaRole.Leader
             || id == status.MemberId
             || status.Peers.Any(p => p.Id == id && p.Match + Replacement.CaughtUp >= status.CommitIndex);
     }

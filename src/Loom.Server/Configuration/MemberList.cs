@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;

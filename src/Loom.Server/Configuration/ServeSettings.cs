@@ -2,7 +2,6 @@ using System.Net;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Client.Options;
-using Loom.Raft;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;

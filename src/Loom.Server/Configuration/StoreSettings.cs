@@ -1,6 +1,5 @@
 using System.Globalization;
 using Loom.AspNetCore.Etcd;
-using Loom.Raft;
 using Loom.Raft.Options;
 using Loom.S3;
 using Loom.Store.Options;

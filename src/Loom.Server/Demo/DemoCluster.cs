@@ -139,7 +139,7 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
             {
                 if (
                     await StatusAsync(node, token) is { NoQuorum: false } status
-                    && status.Role == NodeRoleText.Of(NodeRole.Leader)
+                    && status.Role == ReplicaRoleText.Of(ReplicaRole.Leader)
                 )
                 {
                     return node.Datacenter;

@@ -47,7 +47,7 @@ internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
         ClusterMember? next = status?.Members.FirstOrDefault(member =>
             member is { Role: "voter", Missing: false } && member.Datacenter != from.Datacenter
         );
-        if (next is null || status!.Role != NodeRoleText.Of(NodeRole.Leader))
+        if (next is null || status!.Role != ReplicaRoleText.Of(ReplicaRole.Leader))
         {
             return;
         }

@@ -99,7 +99,9 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
             .DefaultIfEmpty(0)
             .Min();
         string role =
-            status.Role == NodeRoleText.Of(NodeRole.Leader) ? "[bold green]leader[/]" : Markup.Escape(status.Role);
+            status.Role == ReplicaRoleText.Of(ReplicaRole.Leader)
+                ? "[bold green]leader[/]"
+                : Markup.Escape(status.Role);
         return
         [
             new(node.Name),

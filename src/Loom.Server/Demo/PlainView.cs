@@ -18,7 +18,7 @@ internal sealed class PlainView(TextWriter writer) : IDemoView
         }
 
         nextLine = picture.Elapsed + TimeSpan.FromSeconds(2);
-        NodeView? leader = picture.Nodes.FirstOrDefault(n => n.Status?.Role == NodeRoleText.Of(NodeRole.Leader));
+        NodeView? leader = picture.Nodes.FirstOrDefault(n => n.Status?.Role == ReplicaRoleText.Of(ReplicaRole.Leader));
         string down = string.Join(' ', picture.Nodes.Where(n => !n.IsRunning).Select(n => n.Datacenter).Distinct());
         writer.WriteLine(
             string.Create(

@@ -395,7 +395,7 @@ internal sealed class NodeHost
             : $"{self?.Name} ({role}{PlaceText.In(self?.Datacenter)})";
 
         // An observer does not know which voters are missing.
-        string placement = status.Raft.IsObserver ? "" : status.Placement;
+        string placement = status.Raft.IsObserver ? "" : status.FaultTolerance;
         return $"ready: {who} serves {string.Join(' ', addresses.Bound)}; {cluster}. {placement}".TrimEnd();
     }
 
@@ -423,7 +423,7 @@ internal sealed class NodeHost
                 .Order(StringComparer.Ordinal),
         ];
         string not = silent.Length == 0 ? "" : $"; not connected: {string.Join(", ", silent)}";
-        return $"waiting: {NodeRoleText.Of(status.Raft.Role)}, term {status.Raft.Term}, no leader with a quorum yet or not caught up{not}";
+        return $"waiting: {ReplicaRoleText.Of(status.Raft.Role)}, term {status.Raft.Term}, no leader with a quorum yet or not caught up{not}";
     }
 
     private void ConfigureLogging(ILoggingBuilder logging)

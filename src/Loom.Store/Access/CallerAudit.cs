@@ -18,7 +18,7 @@ internal static class CallerAudit
     )
     {
         access.ThrowIfClosed();
-        if (!query.Local)
+        if (!query.LocalOnly)
         {
             await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
         }

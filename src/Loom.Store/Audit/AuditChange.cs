@@ -101,7 +101,7 @@ internal readonly record struct AuditChange(
             LeaseExpireCommand => ("lease-expire", [Leases(batch)]),
             AlarmCommand { Alarm: var alarm, Raises: var raises } => (
                 raises ? "alarm-raise" : "alarm-disarm",
-                [("alarm", Lower(alarm.Kind)), ("member", alarm.Member.ToString())]
+                [("alarm", Lower(alarm.Kind)), ("member", alarm.MemberId.ToString())]
             ),
             AuthSwitchCommand auth => (auth.Enables ? "auth-enable" : "auth-disable", []),
             AuthenticateCommand => ("login", []),

@@ -103,8 +103,8 @@ internal readonly struct AuditFrame(byte[] bytes)
             User = actor == AuditActor.User ? user : null,
             Operation = operation,
             Details = details,
-            Written = written,
-            Deleted = deleted,
+            WrittenKeys = written,
+            DeletedKeys = deleted,
         };
     }
 

@@ -25,8 +25,8 @@ internal sealed class AuditReader
     public AuditReader(AuditFeed feed, AuditQuery query)
     {
         (this.feed, this.query, cluster) = (feed, query, feed.Files.Cluster);
-        prefix = Encoding.UTF8.GetBytes(query.Prefix ?? "");
-        if (query.After is { Length: > 0 } cursor)
+        prefix = Encoding.UTF8.GetBytes(query.KeyPrefix ?? "");
+        if (query.AfterCursor is { Length: > 0 } cursor)
         {
             (ulong whose, AuditPosition at) = AuditPosition.Parse(cursor)
                 ?? throw new LoomException(
@@ -174,7 +174,7 @@ internal sealed class AuditReader
 
     private bool Matches(AuditRecord record) =>
         (query.User is null || record.User == query.User)
-        && (query.Prefix is null || record.Written.Count + record.Deleted.Count > 0);
+        && (query.KeyPrefix is null || record.WrittenKeys.Count + record.DeletedKeys.Count > 0);
 
     private void AddGap(AuditPosition through, GapReason reason, DateTimeOffset time)
     {

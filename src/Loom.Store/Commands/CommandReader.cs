@@ -1,5 +1,4 @@
 using System.Buffers;
-using Loom.Raft;
 using Loom.Store.Model;
 using MessagePack;
 

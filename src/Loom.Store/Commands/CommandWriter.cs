@@ -159,7 +159,7 @@ internal static class CommandWriter
                 writer.WriteArrayHeader(3);
                 writer.Write((alarm.Raises ? 1 : 0) | (alarm.Alarm.IsAutomatic ? 2 : 0));
                 writer.Write((byte)alarm.Alarm.Kind);
-                writer.Write(alarm.Alarm.Member.Value);
+                writer.Write(alarm.Alarm.MemberId.Value);
                 break;
             case ImportStep step:
                 ImportStepCodec.Write(ref writer, step);

@@ -75,8 +75,8 @@ internal sealed class StoreMetrics : IDisposable
             () => status().CompactRevision.Number,
             "Compacted revision; -1: none."
         );
-        meter.Gauge("loom.store.keys", () => status().Keys, "Live keys.");
-        meter.Gauge("loom.store.watches", () => status().Watches, "Watches that are open on this member.");
+        meter.Gauge("loom.store.keys", () => status().KeyCount, "Live keys.");
+        meter.Gauge("loom.store.watches", () => status().WatchCount, "Watches that are open on this member.");
         meter.Gauge("loom.store.size", () => status().SizeBytes, "Bytes that the records hold on disk.", "By");
         meter.Gauge(
             "loom.store.size_in_use",
@@ -98,7 +98,7 @@ internal sealed class StoreMetrics : IDisposable
                     .Alarms.Select(alarm => new Measurement<int>(
                         1,
                         new KeyValuePair<string, object?>("kind", alarm.Kind.ToString().ToUpperInvariant()),
-                        new("alarm_member", alarm.Member.Value)
+                        new("alarm_member", alarm.MemberId.Value)
                     )),
             "1 for each active alarm."
         );
@@ -114,7 +114,7 @@ internal sealed class StoreMetrics : IDisposable
         );
         meter.Gauge(
             "loom.store.refuses_puts",
-            () => status().SpaceRefusal is null ? 0 : 1,
+            () => status().LowDiskReason is null ? 0 : 1,
             "1: puts are refused here for want of disk."
         );
     }

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Model;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;

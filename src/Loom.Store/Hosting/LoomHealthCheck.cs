@@ -35,7 +35,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request,
         };
         SortedDictionary<string, object>? data = status is null ? null : Data(status);
         return refusal is null
-            ? HealthCheckResult.Healthy(status?.Placement ?? "The store is being opened.", data)
+            ? HealthCheckResult.Healthy(status?.FaultTolerance ?? "The store is being opened.", data)
             : HealthCheckResult.Unhealthy(refusal, null, data);
     }
 
@@ -60,7 +60,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request,
         Member? self = status.Configuration.Find(status.Raft.MemberId);
         return new SortedDictionary<string, object>(StringComparer.Ordinal)
         {
-            ["role"] = NodeRoleText.Of(status.Raft.Role),
+            ["role"] = ReplicaRoleText.Of(status.Raft.Role),
             ["term"] = status.Raft.Term,
             ["leader"] = status.Raft.Leader.ToString(),
             ["lag"] = Math.Max(0, status.Raft.CommitIndex - status.Raft.AppliedIndex),
@@ -73,7 +73,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request,
                     .Distinct()
                     .Order(StringComparer.Ordinal)
             ),
-            ["placement"] = status.Placement,
+            ["placement"] = status.FaultTolerance,
         };
     }
 }

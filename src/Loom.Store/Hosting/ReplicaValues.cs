@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Options;
 using Microsoft.Extensions.Configuration;
 using static Loom.Store.Hosting.ConfigurationValues;

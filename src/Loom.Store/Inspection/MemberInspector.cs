@@ -57,7 +57,7 @@ internal sealed class MemberInspector : IDisposable
                 UpSeconds = Math.Round(Stopwatch.GetElapsedTime(opened).TotalSeconds, 3),
                 CpuSeconds = Math.Round(Environment.CpuUsage.TotalTime.TotalSeconds, 3),
                 MemoryBytes = Environment.WorkingSet,
-                Watches = status.Watches,
+                Watches = status.WatchCount,
                 Pause = status.Raft.SpacePause,
                 IsAutopilotIdle = status.Raft.IsAutopilotIdle,
                 LocalReads = metrics.Reads.Local,
@@ -88,7 +88,7 @@ internal sealed class MemberInspector : IDisposable
         root.ApplyLacksValue = status.Raft.ApplyLacksData;
         root.NewerObservers = status.Raft.NewerObservers;
         root.CheckpointIndex = status.Raft.CheckpointIndex;
-        root.Versions = status.Versions;
+        root.Versions = status.VersionCount;
         root.DiffersAt = Math.Max(status.Raft.QuarantinedAt, status.Raft.StatesDifferAt);
         root.UsersEnabled = replica.Machine.IsAwaited ? null : replica.Machine.Current.Auth.State.IsEnabled;
         root.OpenPeerUrls = OwnSettings.OpenPeerUrls(replica.Options, status);

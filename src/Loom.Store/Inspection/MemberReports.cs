@@ -19,7 +19,7 @@ internal static class MemberReports
             MemberId = raft.MemberId.Value,
             Name = cluster.Find(raft.MemberId)?.Name ?? "",
             Version = NodeVersion.Text,
-            Role = NodeRoleText.Of(raft.Role),
+            Role = ReplicaRoleText.Of(raft.Role),
             Term = raft.Term,
             LeaderId = raft.Leader.Value,
             NoQuorum = raft.NoQuorum,
@@ -31,7 +31,7 @@ internal static class MemberReports
             CompactRevision = status.CompactRevision.Number,
             Epoch = status.Epoch,
             FeatureLevel = cluster.FeatureLevel,
-            Keys = status.Keys,
+            Keys = status.KeyCount,
             LogBytes = raft.LogBytes,
             SizeBytes = status.SizeBytes,
             SizeInUseBytes = status.SizeInUseBytes,
@@ -46,13 +46,13 @@ internal static class MemberReports
             RefusedClusterId = raft.RefusedCluster,
             IsObserver = raft.IsObserver,
             SourceId = raft.Source.Value,
-            Copy = raft.Snapshot is { } copy ? new CopyReport(copy.Bytes, copy.EstimatedBytes) : null,
+            Copy = raft.Snapshot is { } copy ? new CopyReport(copy.ReceivedBytes, copy.EstimatedTotalBytes) : null,
             Failure = raft.Failure,
             Problem = raft.Problem,
-            SpaceRefusal = status.SpaceRefusal,
+            SpaceRefusal = status.LowDiskReason,
             Warnings = [.. status.Warnings, .. port?.Warnings ?? []],
             Alarms = [.. status.Alarms.Select(Describe)],
-            Placement = status.Placement,
+            Placement = status.FaultTolerance,
             PlacementGoal = cluster.Goal == PlacementGoal.TwoDatacenters ? "two-datacenters" : "majority",
             Autopilot = raft.Autopilot,
             SuccessorId = raft.NextFailover?.Successor.Value ?? 0,
@@ -62,7 +62,7 @@ internal static class MemberReports
     }
 
     private static ClusterAlarm Describe(Alarm alarm) =>
-        new(alarm.Kind.ToString().ToUpperInvariant(), alarm.Member.Value, alarm.IsAutomatic);
+        new(alarm.Kind.ToString().ToUpperInvariant(), alarm.MemberId.Value, alarm.IsAutomatic);
 
     private static ClusterMember Describe(Member member, RaftNodeStatus raft, IClientPort? port)
     {

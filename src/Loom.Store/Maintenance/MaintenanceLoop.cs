@@ -134,7 +134,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             if (raising.IsCompleted)
             {
                 bool isDue =
-                    node.Status.Role != NodeRole.Observer
+                    node.Status.Role != ReplicaRole.Observer
                     && !machine.Current.Alarms.Has(AlarmKind.NoSpace)
                     && machine.Current.Sizes.InUseBytes >= SpaceTask.ClearBelow(QuotaBytes)
                     && !closing.IsCancellationRequested;
@@ -347,7 +347,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     }
 
     private Task RaiseAsync() =>
-        ProposeAsync(new(Raises: true, new Alarm(AlarmKind.NoSpace, node.Status.MemberId, IsAutomatic: true)), ending);
+        ProposeAsync(new(Raises: true, new Alarm(AlarmKind.NoSpace, node.Status.MemberId, isAutomatic: true)), ending);
 
     private async Task ProposeAsync(AlarmCommand command, CancellationToken stop)
     {
@@ -373,7 +373,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     /// </summary>
     private async Task AccuseAsync(RaftNodeStatus raft, CancellationToken stop)
     {
-        AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.Corrupt, raft.MemberId, IsAutomatic: false));
+        AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.Corrupt, raft.MemberId, isAutomatic: false));
         if (await TryAsync(async () => await propose(command, stop).ConfigureAwait(false)).ConfigureAwait(false))
         {
             log.LogCritical(
@@ -455,7 +455,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private void Log(AlarmCommand command)
     {
         Alarm alarm = command.Alarm;
-        string whose = node.Configuration.Find(alarm.Member)?.Name ?? alarm.Member.ToString();
+        string whose = node.Configuration.Find(alarm.MemberId)?.Name ?? alarm.MemberId.ToString();
         if (command.Raises)
         {
             log.LogWarning(

@@ -38,7 +38,7 @@ internal sealed class SettingRequest
         return new SettingChange(
             was.Value,
             value,
-            was.IsShared && was.Value == value
+            was.IsClusterWide && was.Value == value
                 ? "The cluster has this value already."
                 : new SettingEffects(before, after, own).Of(setting)
         );
@@ -47,7 +47,7 @@ internal sealed class SettingRequest
     /// <summary>The leader's refusal, in words about this setting.</summary>
     public MembershipException Refusal(MembershipException refused) =>
         new(
-            refused.Refusal,
+            refused.Reason,
             $"The cluster keeps {setting.Name} as it is: {refused.InnerException?.Message}.",
             refused.InnerException
         );

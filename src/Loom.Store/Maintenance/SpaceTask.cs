@@ -87,19 +87,22 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
         MemberId self = seen.Self;
         if (IsLow && seen.Alarms.Find(AlarmKind.LowDisk, self.Value) is null)
         {
-            commands.Add(new AlarmCommand(Raises: true, new Alarm(AlarmKind.LowDisk, self, IsAutomatic: true)));
+            commands.Add(new AlarmCommand(Raises: true, new Alarm(AlarmKind.LowDisk, self, isAutomatic: true)));
         }
 
         // The quota was lowered, or a put came by a member with a larger one. That put is applied; the next one is
         // refused, as in etcd.
         if (QuotaBytes > 0 && seen.InUseBytes >= QuotaBytes && !seen.MakesRoom && !seen.Alarms.Has(AlarmKind.NoSpace))
         {
-            commands.Add(new AlarmCommand(Raises: true, new Alarm(AlarmKind.NoSpace, self, IsAutomatic: true)));
+            commands.Add(new AlarmCommand(Raises: true, new Alarm(AlarmKind.NoSpace, self, isAutomatic: true)));
         }
 
         foreach (Alarm alarm in seen.Alarms.All)
         {
-            if (alarm.IsAutomatic && (alarm.Member == self ? IsOver(seen, alarm) : seen.Leads && IsOrphan(seen, alarm)))
+            if (
+                alarm.IsAutomatic
+                && (alarm.MemberId == self ? IsOver(seen, alarm) : seen.Leads && IsOrphan(seen, alarm))
+            )
             {
                 commands.Add(new AlarmCommand(Raises: false, alarm));
             }
@@ -117,7 +120,7 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
     /// </summary>
     private bool IsOrphan(SpaceView seen, Alarm alarm)
     {
-        MemberId member = alarm.Member;
+        MemberId member = alarm.MemberId;
         return seen.Configuration.Find(member) is null
             || (
                 alarm.Kind == AlarmKind.NoSpace
@@ -130,7 +133,7 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
     private MemberId[] Low(SpaceView seen)
     {
         SortedSet<MemberId> low = new(
-            seen.Alarms.All.Where(alarm => alarm.Kind == AlarmKind.LowDisk).Select(alarm => alarm.Member)
+            seen.Alarms.All.Where(alarm => alarm.Kind == AlarmKind.LowDisk).Select(alarm => alarm.MemberId)
         );
         if (IsLow)
         {

@@ -1,10 +1,27 @@
-using Loom.Raft;
-
 namespace Loom.Administration;
 
-/// <summary>An alarm of a member: replicated, so that every member refuses alike.</summary>
-/// <param name="Kind">What it says.</param>
-/// <param name="Member">Id of the member that it is about.</param>
-/// <param name="IsAutomatic">The member raised it by itself, and it is cleared by itself when its cause is gone. One
-/// that was raised by a call stays until a call disarms it.</param>
-public readonly record struct Alarm(AlarmKind Kind, MemberId Member, bool IsAutomatic = false);
+/// <summary>
+/// A condition that needs attention, such as a full quota. Alarms are replicated, so all members refuse the same
+/// writes.
+/// </summary>
+public readonly record struct Alarm
+{
+    internal Alarm(AlarmKind kind, MemberId memberId, bool isAutomatic = false)
+    {
+        Kind = kind;
+        MemberId = memberId;
+        IsAutomatic = isAutomatic;
+    }
+
+    /// <summary>What is wrong, and which writes are refused because of it.</summary>
+    public AlarmKind Kind { get; }
+
+    /// <summary>The member that the alarm is about.</summary>
+    public MemberId MemberId { get; }
+
+    /// <summary>
+    /// True if Loom raised the alarm, and will disarm it when its cause is gone. False if a call raised it: then it
+    /// stays until <see cref="ILoomMaintenance.DisarmAlarmAsync"/>.
+    /// </summary>
+    public bool IsAutomatic { get; }
+}

@@ -2,26 +2,27 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Administration;
 
-/// <summary>What an alarm says. The numbers are in the log and in checkpoints: never renumber.</summary>
+/// <summary>What an <see cref="Alarm"/> reports.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<AlarmKind>))]
 public enum AlarmKind : byte
 {
+    // The numbers are in the log and in checkpoints: never renumber.
+
     /// <summary>
-    /// The state has reached its quota (etcd's NOSPACE): puts are refused on every member; deletes, compactions,
-    /// sessions, membership and alarms go on.
+    /// The data has reached its quota (etcd's NOSPACE). All members refuse puts, but accept deletes and compactions,
+    /// with which you can make room.
     /// </summary>
     NoSpace = 1,
 
     /// <summary>
-    /// The replicas differ and no majority agrees (etcd's CORRUPT): every write but an alarm is refused on every
-    /// member, reads go on.
+    /// The copies of the data differ, and no majority agrees on one (etcd's CORRUPT). All members refuse writes of
+    /// keys, and still serve reads.
     /// </summary>
     Corrupt = 2,
 
     /// <summary>
-    /// The member's file system is nearly full. It stops nothing by itself: puts are refused only while so many members
-    /// are short of space that the rest cannot commit.
-    /// etcd's API shows it as NOSPACE of that member.
+    /// The disk of the member is nearly full. Puts are refused only if so many voters are short of space that the
+    /// others are no quorum. etcd's API shows this alarm as NOSPACE.
     /// </summary>
     LowDisk = 3,
 }

@@ -2,17 +2,19 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Administration;
 
-/// <summary>Who made a change of the audit feed. Values are on disk: never renumber.</summary>
+/// <summary>The kind of caller that made the change of an <see cref="AuditRecord"/>.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<AuditActor>))]
 public enum AuditActor : byte
 {
+    // The numbers are on disk: never renumber.
+
     /// <summary>The replicated log does not say. That holds for gaps, and for the record "members".</summary>
     Unknown = 0,
 
     /// <summary>The user that <see cref="AuditRecord.User"/> names.</summary>
     User = 1,
 
-    /// <summary>A caller without a name, while users were not enabled.</summary>
+    /// <summary>A caller without a name, while authentication was not enabled.</summary>
     Anonymous = 2,
 
     /// <summary>

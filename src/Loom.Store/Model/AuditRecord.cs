@@ -4,15 +4,18 @@ using System.Text.Json.Serialization;
 namespace Loom.Administration;
 
 /// <summary>
-/// One committed change, or a gap where changes may be missing (docs/operate/audit.md). It holds no value, no password
-/// and no token. A change is the same on every member, apart from <see cref="Time"/>.
+/// An entry of the audit feed: one committed change, or a gap where changes may be missing. It holds no value, password
+/// or token. Apart from <see cref="Time"/>, a change has the same record on every member.
 /// </summary>
 public sealed record AuditRecord
 {
     /// <summary>The <see cref="Operation"/> of a gap.</summary>
     internal const string GapOperation = "gap";
 
-    /// <summary>Its place in the feed, for <see cref="AuditQuery.After"/>. It is valid on every member.</summary>
+    /// <summary>
+    /// The position of this record in the feed. Pass it as <see cref="AuditQuery.AfterCursor"/> to resume, on any
+    /// member.
+    /// </summary>
     public string Cursor { get; init; } = "";
 
     /// <summary>
@@ -22,8 +25,8 @@ public sealed record AuditRecord
     public DateTimeOffset Time { get; init; }
 
     /// <summary>
-    /// When the leader took the change, counted from the cluster's formation. This clock stands still without a leader.
-    /// Zero for a gap.
+    /// When the leader accepted the change, as the time since the cluster formed. This clock stands still while there
+    /// is no leader. It is zero for a gap.
     /// </summary>
     public TimeSpan ClusterTime { get; init; }
 
@@ -45,13 +48,14 @@ public sealed record AuditRecord
     /// <summary>
     /// The keys that were written. A change of more than 64 KiB of keys comes as several records of one revision.
     /// </summary>
-    public IReadOnlyList<ReadOnlyMemory<byte>> Written { get; init; } = [];
+    public IReadOnlyList<ReadOnlyMemory<byte>> WrittenKeys { get; init; } = [];
 
     /// <summary>The keys that were deleted.</summary>
-    public IReadOnlyList<ReadOnlyMemory<byte>> Deleted { get; init; } = [];
+    public IReadOnlyList<ReadOnlyMemory<byte>> DeletedKeys { get; init; } = [];
 
     /// <summary>
-    /// This is no change. It says that this member may lack changes between the record before and <see cref="Cursor"/>.
+    /// Whether this record reports a gap instead of a change: this member may lack changes between the previous record
+    /// and <see cref="Cursor"/>.
     /// </summary>
     [JsonIgnore]
     public bool IsGap => Operation == GapOperation;

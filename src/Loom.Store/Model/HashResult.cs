@@ -1,17 +1,22 @@
 namespace Loom.Administration;
 
-/// <summary>Result of a hash.</summary>
+/// <summary>
+/// The checksum of the data of one replica (<see cref="ILoomMaintenance.ComputeHashAsync"/>). Healthy members have the
+/// same <see cref="Hash"/> if their <see cref="HashedRevision"/> and <see cref="CompactRevision"/> are the same.
+/// </summary>
 public sealed record HashResult
 {
-    /// <summary>crc32c as etcd computes it.</summary>
+    /// <summary>The CRC-32C of the keys and their history, as etcd's HashKV computes it.</summary>
     public required uint Hash { get; init; }
 
-    /// <summary>Compacted revision, -1 when never compacted.</summary>
+    /// <summary>
+    /// The revision at which the hashed history starts. Its number is -1 if the store was never compacted.
+    /// </summary>
     public required Revision CompactRevision { get; init; }
 
-    /// <summary>Current revision.</summary>
+    /// <summary>The newest revision of the replica when the hash was computed.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>The revision that was hashed.</summary>
-    public required Revision HashRevision { get; init; }
+    /// <summary>The revision at which the hashed history ends.</summary>
+    public required Revision HashedRevision { get; init; }
 }

@@ -48,9 +48,11 @@ public sealed record LoomBackupReport
     /// <summary>The cluster that it is of.</summary>
     public required ulong ClusterId { get; init; }
 
-    /// <summary>The member that gave it.</summary>
+    /// <summary>The member on which the backup was taken.</summary>
     public required MemberId Source { get; init; }
 
-    /// <summary>The members of that cluster then.</summary>
-    public required Configuration Configuration { get; init; }
+    /// <summary>The members that the cluster had when the backup was taken.</summary>
+    public IReadOnlyList<LoomMember> Members => LoomMember.AllOf(Configuration);
+
+    internal Configuration Configuration { get; init; } = Configuration.Empty;
 }

@@ -17,13 +17,15 @@ public sealed record LoomEvent
     /// <summary>The datacenter of that member.</summary>
     public required string Datacenter { get; init; }
 
-    /// <summary>Information, Warning, Error or Critical.</summary>
+    /// <summary>How serious the event is: Information, Warning, Error or Critical.</summary>
     public required LogLevel Level { get; init; }
 
-    /// <summary>Its id in docs/reference/logging.md. Ids stay the same in later versions.</summary>
+    /// <summary>
+    /// The kind of event, as the event id that it also has in the log. Ids stay the same in later versions.
+    /// </summary>
     public required int Id { get; init; }
 
-    /// <summary>The name of that id, such as <c>LeaderElected</c>.</summary>
+    /// <summary>The name that belongs to <see cref="Id"/>, such as <c>LeaderElected</c>.</summary>
     public required string Name { get; init; }
 
     /// <summary>One line for people, of at most 440 bytes. It may change in later versions.</summary>

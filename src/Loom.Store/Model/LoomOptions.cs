@@ -6,14 +6,13 @@ using Microsoft.Extensions.Logging;
 namespace Loom;
 
 /// <summary>
-/// Settings of a store. Nothing is required: without any, it is a cluster of one member with its data in
-/// <c>./loom-data</c>.
-/// Copied and validated once at open; all faults come in one message.
+/// The settings of a store that runs in this process. None is required: by default the store is a cluster of one
+/// member, with its data in <c>./loom-data</c>. The options are copied and validated when the store opens, so later
+/// changes to this object have no effect.
 /// </summary>
-/// <remarks>
-/// Some options only give the first value of a setting of the cluster. The cluster keeps that value, and a later start
-/// with another one only logs a warning. <c>store.Cluster.ChangeSettingAsync</c> changes it.
-/// </remarks>
+/// <remarks>Some options only give the first value of a setting that the whole cluster shares. The cluster stores that
+/// value, and a later start with another value only logs a warning. To change it, call
+/// <see cref="ILoomCluster.ChangeSettingAsync"/>.</remarks>
 public sealed class LoomOptions
 {
     private TimeSpan? autoCompactionPeriod;
@@ -34,26 +33,42 @@ public sealed class LoomOptions
     public string Name { get; set; } = "";
 
     /// <summary>
-    /// This member's datacenter. Default null: what <see cref="InitialCluster"/> says, else the name. A value that
-    /// differs from the list is an error.
+    /// The datacenter or zone in which this member runs. By default it is taken from <see cref="InitialCluster"/>, or
+    /// else it is the name of the member. A value that differs from that list is an error.
     /// </summary>
     public string? Datacenter { get; set; }
 
     /// <summary>
-    /// Directory of everything this member keeps; locked while the store is open. Default "loom-data".
+    /// The directory in which this member keeps all its files. It is locked while the store is open. Default
+    /// "loom-data".
     /// </summary>
     public string DataDirectory { get; set; } = "";
 
     /// <summary>
-    /// All members at formation, this one included. Default empty: a cluster of this one member, which opens no peer
-    /// port. A list must be sound; otherwise a directory that belongs to a cluster already ignores it.
+    /// The members from which a new cluster forms, including this one. Give every member the same list. Once the
+    /// cluster has formed, the list is only validated, and <see cref="ILoomCluster"/> changes the members. Default
+    /// empty: a cluster of this one member, which opens no peer port.
     /// </summary>
+    /// <example>
+    /// <code>
+    /// LoomOptions options = new()
+    /// {
+    ///     Name = "east1", // the only line that differs between the three servers
+    ///     InitialCluster =
+    ///     [
+    ///         new InitialMember("east1", "east", MemberRole.Voter, ["http://10.0.1.1:2380"]),
+    ///         new InitialMember("west1", "west", MemberRole.Voter, ["http://10.0.2.1:2380"]),
+    ///         new InitialMember("south1", "south", MemberRole.Voter, ["http://10.0.3.1:2380"]),
+    ///     ],
+    /// };
+    /// </code>
+    /// </example>
     public IReadOnlyList<InitialMember> InitialCluster { get; set; } = [];
 
     /// <summary>
-    /// An empty directory takes no part in forming a cluster: it waits until it can join one that has formed and has a
-    /// member of its name (etcd: <c>--initial-cluster-state existing</c>). Default false: it does whichever the others
-    /// need.
+    /// Whether a member with an empty directory only joins an existing cluster, and never forms a new one (etcd's
+    /// <c>--initial-cluster-state existing</c>). Set it for a member that was added with
+    /// <see cref="ILoomCluster.AddMemberAsync"/>. Default false: the member forms or joins, whichever the others need.
     /// </summary>
     public bool JoinOnly { get; set; }
 
@@ -61,12 +76,16 @@ public sealed class LoomOptions
     internal bool FormsWithStandbys { get; set; }
 
     /// <summary>
-    /// Peer URLs of some members (<c>http://host:port</c>). A name may have several addresses. With a seed this replica is
-    /// an observer: it is in no configuration, has no port, and copies the state at each start. Default empty: a member.
+    /// Makes this replica an observer of the cluster whose members have these peer URLs (<c>http://host:port</c>). An
+    /// observer has a full copy of the data, but is no member: it does not vote, opens no port, and copies the data at
+    /// each start. A host name may resolve to several members. Default empty: the replica is a member.
     /// </summary>
     public IReadOnlyList<string> Seeds { get; set; } = [];
 
-    /// <summary>Token that keeps clusters apart. Default "loom-cluster".</summary>
+    /// <summary>
+    /// A text that all members of one cluster share. Members with different tokens refuse each other, so that two
+    /// clusters cannot mix by accident. Default "loom-cluster".
+    /// </summary>
     public string ClusterToken { get; set; } = "";
 
     /// <summary>
@@ -82,40 +101,47 @@ public sealed class LoomOptions
     /// </summary>
     public TlsOptions? PeerTls { get; set; }
 
-    /// <summary>Where clients reach this member; told to the other members. Default empty.</summary>
+    /// <summary>
+    /// The URLs at which clients reach this member. They are published in the list of members, from which clients and
+    /// tools learn them. Default empty.
+    /// </summary>
     public IReadOnlyList<string> AdvertiseClientUrls { get; set; } = [];
 
     /// <summary>
-    /// Time between heartbeats. Near the round trip between the members is right. Default 100 ms; at least 1 ms.
+    /// The time between two heartbeats of the leader. A good value is close to the round-trip time between the members.
+    /// Default 100 ms; at least 1 ms.
     /// </summary>
     public TimeSpan HeartbeatInterval { get; set; }
 
     /// <summary>
-    /// The longest silence of a leader before the members elect another. They measure their links, and act sooner on a
-    /// steady one. At least 5 heartbeats. Default 1 s; 5 ms to 50 s.
+    /// The longest time that members wait for a silent leader before they elect another. They measure their links, and
+    /// act sooner on a steady one. It must be at least 5 heartbeats. Default 1 s; 5 ms to 50 s.
     /// </summary>
     public TimeSpan ElectionTimeout { get; set; }
 
-    /// <summary>What a commit must survive: the first value of the setting "placement-goal". Default Majority.</summary>
+    /// <summary>
+    /// Which voters must have a write on disk before it is acknowledged. It is the first value of the setting
+    /// "placement-goal". Default Majority.
+    /// </summary>
     public PlacementGoal PlacementGoal { get; set; } = PlacementGoal.Majority;
 
     /// <summary>
-    /// How long a write, a linearizable read or a wait for a revision may take: 5 s and two election timeouts. Default
-    /// 7 s; more than 0.
+    /// How long a write, a linearizable read or a wait for a revision may take before it fails. The default allows for
+    /// 5 s and two election timeouts. Default 7 s; more than 0.
     /// </summary>
     public TimeSpan RequestTimeout { get; set; }
 
     /// <summary>
-    /// A voter that is unheard for so long gives its vote to a standby, so that one more member may be lost. It gets a
-    /// vote again once it has been back for ten times as long. 0: votes never move by themselves. Default 30 s; 0, or at
-    /// least 1 s. It is the first value of the setting "autopilot-failover-delay".
+    /// How long a voter may be unreachable before a standby gets its vote, so that the cluster survives another
+    /// failure. The member gets a vote again once it has been back for ten times as long. With 0, votes never move by
+    /// themselves. Default 30 s; 0, or at least 1 s. It is the first value of the setting "autopilot-failover-delay".
     /// </summary>
     public TimeSpan AutopilotFailoverDelay { get; set; }
 
     /// <summary>
-    /// A standby that is unheard for so long is removed from the cluster. Only time counts in which another member of its
-    /// datacenter is heard. 0: never. Default 24 h; 0, or 1 s to 500 h. It is the first value of the setting
-    /// "autopilot-removal-delay".
+    /// How long a standby may be unreachable before it is removed from the cluster. The time counts only while another
+    /// member of its datacenter is reachable. With 0, no standby is removed. Default 24 h; 0, or 1 s to 500 h. It is
+    /// the first value of the setting "autopilot-removal-delay".
     /// </summary>
     public TimeSpan AutopilotRemovalDelay { get; set; }
 
@@ -150,8 +176,9 @@ public sealed class LoomOptions
     public int MaxRequestBytes { get; set; }
 
     /// <summary>
-    /// Most conditions or operations in a list of a transaction; nested transactions share the rest (etcd's
-    /// --max-txn-ops). Each member holds its own setting for the calls that it takes. Default 128; 1 to 10000.
+    /// The most conditions or operations in one list of a transaction (etcd's <c>--max-txn-ops</c>). Nested
+    /// transactions share what is left. Each member applies its own limit to the calls that it accepts. Default 128; 1
+    /// to 10000.
     /// </summary>
     public int MaxTransactionOperations { get; set; }
 
@@ -162,9 +189,9 @@ public sealed class LoomOptions
     public long RecordMemoryBytes { get; set; }
 
     /// <summary>
-    /// Applied writes after which a checkpoint of the state is taken at the latest; one is also taken after 32 MiB of
-    /// writes, every 10 s in which something was written, and at a clean close.
-    /// A restart replays what came after the last one. As etcd's <c>--snapshot-count</c>. Default 100000; at least 1.
+    /// The most writes between two checkpoints of the data (etcd's <c>--snapshot-count</c>). A restart replays the
+    /// writes after the last checkpoint. One is also taken after 32 MiB of writes, after 10 s with writes, and at a
+    /// clean close. Default 100000; at least 1.
     /// </summary>
     public long SnapshotCount { get; set; }
 
@@ -175,9 +202,8 @@ public sealed class LoomOptions
     public long SnapshotCatchUpEntries { get; set; }
 
     /// <summary>
-    /// Bytes per second of state that this member sends to members that need a snapshot, all together, while it has
-    /// nothing else to do; where writes queue for its disk it falls to a fifth.
-    /// Default 256 MiB (268435456); at least 1 MiB (1048576).
+    /// The highest total rate at which this member sends snapshots to members that must catch up. While writes queue
+    /// for its disk, the rate falls to a fifth. Default 256 MiB (268435456); at least 1 MiB (1048576).
     /// </summary>
     public long SnapshotBytesPerSecond { get; set; }
 
@@ -191,9 +217,9 @@ public sealed class LoomOptions
     public long QuotaBytes { get; set; }
 
     /// <summary>
-    /// Free bytes of the file system of <see cref="DataDirectory"/> below which this member counts as short of disk: it
-    /// leads no more where another voter can, and puts are refused once the voters that have space cannot commit
-    /// without the others. 0: do not look. Default 64 MiB (67108864); at least 0.
+    /// The free space in the file system of <see cref="DataDirectory"/> below which this member counts as short of
+    /// disk. It then hands leadership to another voter if it can. Puts are refused once the voters with enough space
+    /// are no quorum. With 0, free space is not checked. Default 64 MiB (67108864); at least 0.
     /// </summary>
     public long MinFreeDiskBytes { get; set; }
 
@@ -240,8 +266,8 @@ public sealed class LoomOptions
     public TimeSpan WatchProgressInterval { get; set; }
 
     /// <summary>
-    /// How long a token lives after it was used last on any member, as etcd's <c>--auth-token-ttl</c>. Default 5 min;
-    /// 1 s to 365 days.
+    /// How long the token of a login stays valid after its last use on any member (etcd's <c>--auth-token-ttl</c>).
+    /// Default 5 min; 1 s to 365 days.
     /// </summary>
     public TimeSpan AuthTokenTimeToLive { get; set; }
 
@@ -327,7 +353,10 @@ public sealed class LoomOptions
     /// </summary>
     public JsonSerializerOptions? JsonOptions { get; set; }
 
-    /// <summary>Where logs go. Default null: nowhere.</summary>
+    /// <summary>
+    /// Where the store writes its log. By default <c>AddLoom</c> uses the logging of the host, and
+    /// <c>LoomStore.OpenAsync</c> logs nothing.
+    /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
     /// <summary>What <see cref="QuotaBytes"/> stands for; 0: no limit.</summary>

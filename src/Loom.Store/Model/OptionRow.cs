@@ -1,5 +1,4 @@
 using Loom.Platform.Tls;
-using Loom.Raft;
 using Loom.Raft.Options;
 
 namespace Loom.Store.Model;

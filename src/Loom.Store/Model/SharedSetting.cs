@@ -173,7 +173,7 @@ internal sealed record SharedSetting(
 
     /// <summary>The value that a member with these options goes by.</summary>
     public ClusterSetting Describe(Configuration cluster, LoomOptions own) =>
-        new(Name, cluster.Setting(Name) ?? Own(own), IsShared: cluster.Setting(Name) is not null, Values);
+        new(Name, cluster.Setting(Name) ?? Own(own), isClusterWide: cluster.Setting(Name) is not null, Values);
 
     private static string? ParseDelay(string text, RangeOption<TimeSpan> option) =>
         ClusterSettings.Duration(text) is { TotalHours: <= 500 } delay && !option.IsTooSmall(delay)

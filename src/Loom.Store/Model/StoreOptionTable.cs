@@ -80,7 +80,13 @@ internal static class StoreOptionTable
             "election-timeout",
             InMilliseconds | Alike
         ),
-        Row(PlacementGoal, o => o.PlacementGoal, (o, v) => o.PlacementGoal = v, "placement-goal", OwnParser),
+        Row(
+            RaftOptionTable.PlacementGoal,
+            o => o.PlacementGoal,
+            (o, v) => o.PlacementGoal = v,
+            "placement-goal",
+            OwnParser
+        ),
         Row(RequestTimeout, o => o.RequestTimeout, (o, v) => o.RequestTimeout = v),
         Row(
             AutopilotFailoverDelay,

@@ -1,5 +1,3 @@
-using Loom.Raft;
-
 namespace Loom.Store.Options;
 
 /// <summary>

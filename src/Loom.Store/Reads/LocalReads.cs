@@ -215,7 +215,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
                         Hash = hash,
                         CompactRevision = new Revision(view.CompactRevision),
                         Revision = new Revision(view.Revision),
-                        HashRevision = new Revision(at),
+                        HashedRevision = new Revision(at),
                     };
                 }
             }

@@ -1,5 +1,3 @@
-using Loom.Raft;
-
 namespace Loom.Administration;
 
 /// <summary>

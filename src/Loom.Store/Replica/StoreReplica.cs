@@ -150,23 +150,21 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             RaftNodeStatus raft = node.Status;
             StateGeneration state = Machine.Current;
             StoreSizes sizes = state.Sizes;
-            return new LoomStatus
+            return new LoomStatus(raft, node.Configuration)
             {
-                Raft = raft,
-                Configuration = node.Configuration,
                 Revision = new Revision(state.Revision),
                 CompactRevision = new Revision(state.CompactRevision),
                 Epoch = state.Epoch,
                 Alarms = state.Alarms.All,
-                SpaceRefusal = maintenance.Refusal,
+                LowDiskReason = maintenance.Refusal,
                 QuotaBytes = maintenance.QuotaBytes,
                 DiskFreeBytes = maintenance.FreeBytes,
-                Keys = state.Index.LiveKeys,
-                Versions = state.Versions,
-                Watches = Machine.Watches.Count,
+                KeyCount = state.Index.LiveKeys,
+                VersionCount = state.Versions,
+                WatchCount = Machine.Watches.Count,
                 SizeBytes = sizes.TotalBytes,
                 SizeInUseBytes = sizes.InUseBytes,
-                Placement = raft.Placement,
+                FaultTolerance = raft.Placement,
                 Warnings = Warnings(),
                 Damage = state.Records.Damage,
             };

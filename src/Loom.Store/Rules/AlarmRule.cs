@@ -19,8 +19,8 @@ internal static class AlarmRule
     {
         Alarm wanted = command.Alarm;
         AlarmTable before = state.Alarms;
-        Alarm? known = before.Find(wanted.Kind, wanted.Member.Value);
-        AlarmTable after = command.Raises ? before.With(wanted) : before.Without(wanted.Kind, wanted.Member.Value);
+        Alarm? known = before.Find(wanted.Kind, wanted.MemberId.Value);
+        AlarmTable after = command.Raises ? before.With(wanted) : before.Without(wanted.Kind, wanted.MemberId.Value);
         if (command.Raises && known is null && ReferenceEquals(before, after))
         {
             return Decision.Refuse(LoomErrorCode.InvalidRequest, state.Batch.BeginRevision);

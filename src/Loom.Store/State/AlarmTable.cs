@@ -52,7 +52,7 @@ internal sealed class AlarmTable
 
     /// <summary>The table with the alarm; this one when the member has it already, or when the table is full.</summary>
     public AlarmTable With(Alarm alarm) =>
-        Position(alarm.Kind, alarm.Member.Value, out int at) || alarms.Length == MaxAlarms
+        Position(alarm.Kind, alarm.MemberId.Value, out int at) || alarms.Length == MaxAlarms
             ? this
             : new AlarmTable([.. alarms[..at], alarm, .. alarms[at..]]);
 
@@ -68,7 +68,7 @@ internal sealed class AlarmTable
         {
             writer.Byte((byte)alarm.Kind);
             writer.Byte(alarm.IsAutomatic ? Automatic : (byte)0);
-            writer.UInt64(alarm.Member.Value);
+            writer.UInt64(alarm.MemberId.Value);
         }
     }
 
@@ -94,7 +94,7 @@ internal sealed class AlarmTable
             }
 
             alarms[i] = new Alarm((AlarmKind)kind, new MemberId(reader.UInt64()), flags == Automatic);
-            if (i > 0 && Compare(alarms[i - 1], alarms[i].Kind, alarms[i].Member.Value) >= 0)
+            if (i > 0 && Compare(alarms[i - 1], alarms[i].Kind, alarms[i].MemberId.Value) >= 0)
             {
                 throw Damaged("alarms out of order");
             }
@@ -120,5 +120,5 @@ internal sealed class AlarmTable
     }
 
     private static int Compare(Alarm alarm, AlarmKind kind, ulong member) =>
-        alarm.Kind != kind ? alarm.Kind.CompareTo(kind) : alarm.Member.Value.CompareTo(member);
+        alarm.Kind != kind ? alarm.Kind.CompareTo(kind) : alarm.MemberId.Value.CompareTo(member);
 }

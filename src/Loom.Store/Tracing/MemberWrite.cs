@@ -1,14 +1,21 @@
-using Loom.Raft;
-
 namespace Loom.Administration;
 
-/// <summary>One member's part in a write. A duration is null if it has not ended, or if it is not known.</summary>
-/// <param name="Name">The member.</param>
-/// <param name="Datacenter">Where it stands.</param>
-/// <param name="Role">Its role when the report was made. Only voters count for a commit.</param>
-public sealed record MemberWrite(string Name, string Datacenter, MemberRole Role)
+/// <summary>
+/// How long one member took to receive a write and flush it to disk. A duration is null if it has not ended, or is not
+/// known.
+/// </summary>
+public sealed record MemberWrite
 {
-    /// <summary>It has flushed the write to its disk. False: it had not when it was asked, or it is not known.</summary>
+    /// <summary>The name of the member.</summary>
+    public required string Name { get; init; }
+
+    /// <summary>The datacenter of the member.</summary>
+    public required string Datacenter { get; init; }
+
+    /// <summary>The role of the member when the report was made. Only voters count for a commit.</summary>
+    public required MemberRole Role { get; init; }
+
+    /// <summary>Whether the member is known to have flushed the write to its disk when the report was made.</summary>
     public bool IsDurable { get; init; }
 
     /// <summary>
@@ -20,12 +27,17 @@ public sealed record MemberWrite(string Name, string Datacenter, MemberRole Role
     /// <summary>From the beginning of the write until the leader knew of that flush, with the same assumption.</summary>
     public TimeSpan? AcknowledgedAfter { get; init; }
 
-    /// <summary>The entry's way from the leader, and the acknowledgement's way back. Zero on the leader.</summary>
+    /// <summary>
+    /// The time that the write took from the leader to this member, plus the way back of the acknowledgement. It is
+    /// zero on the leader.
+    /// </summary>
     public TimeSpan? Network { get; init; }
 
     /// <summary>From the entry's arrival until it was flushed. That includes the wait for an earlier flush.</summary>
     public TimeSpan? Disk { get; init; }
 
-    /// <summary>Why this member's own figures are missing, as a sentence. Null: it responded.</summary>
+    /// <summary>
+    /// Why the figures of this member are missing, as text for people, or null if the member responded.
+    /// </summary>
     public string? Problem { get; init; }
 }

@@ -1,13 +1,17 @@
 namespace Loom.Administration;
 
-/// <summary>The response of <see cref="ILoomDiagnostics.SlowestWritesAsync"/>.</summary>
-/// <param name="Writes">The slowest first.</param>
-/// <param name="Problems">A sentence for each member that did not respond. Its writes are missing.</param>
-public sealed record SlowWrites(IReadOnlyList<WriteReport> Writes, IReadOnlyList<string> Problems)
+/// <summary>The slowest recent writes of a cluster (<see cref="ILoomDiagnostics.GetSlowestWritesAsync"/>).</summary>
+public sealed record SlowWrites
 {
-    /// <summary>The most writes that one call returns.</summary>
-    public const int MaxCount = 100;
+    /// <summary>A report for each write, the slowest first.</summary>
+    public required IReadOnlyList<WriteReport> Writes { get; init; }
 
-    /// <summary>How long a member keeps a slow write: one hour.</summary>
-    public static TimeSpan MaxAge { get; } = TimeSpan.FromHours(1);
+    /// <summary>One sentence for each member that did not respond, and whose writes are therefore missing.</summary>
+    public required IReadOnlyList<string> Problems { get; init; }
+
+    /// <summary>The most writes that one call returns.</summary>
+    internal const int MaxCount = 100;
+
+    /// <summary>How long a member keeps a slow write.</summary>
+    internal static TimeSpan MaxAge { get; } = TimeSpan.FromHours(1);
 }

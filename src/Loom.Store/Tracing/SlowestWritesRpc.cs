@@ -52,7 +52,11 @@ internal sealed class SlowestWritesRpc : IDisposable
             }
         }
 
-        return new SlowWrites([.. writes.OrderByDescending(write => write.Duration).Take(count)], problems);
+        return new SlowWrites
+        {
+            Writes = [.. writes.OrderByDescending(write => write.Duration).Take(count)],
+            Problems = problems,
+        };
     }
 
     public void Dispose() => registration.Dispose();

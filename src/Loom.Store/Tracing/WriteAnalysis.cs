@@ -71,14 +71,15 @@ internal static class WriteAnalysis
         }
 
         bool isForwarded = write.Times.Sent != 0 && entry.Leader != write.Origin;
-        return new WriteStages(
-            Election: Until(entry.LeaderFound ?? write.Times.Began),
-            Queue: Until(isForwarded ? write.Times.Sent : appended),
-            Forward: Until(appended),
-            Commit: Until(committed),
-            Flush: Until(durable),
-            Apply: Until(write.Times.Ended)
-        );
+        return new WriteStages
+        {
+            Election = Until(entry.LeaderFound ?? write.Times.Began),
+            Queue = Until(isForwarded ? write.Times.Sent : appended),
+            Forward = Until(appended),
+            Commit = Until(committed),
+            Flush = Until(durable),
+            Apply = Until(write.Times.Ended),
+        };
     }
 
     /// <summary>
@@ -109,8 +110,11 @@ internal static class WriteAnalysis
         TimeSpan? acknowledged = AcknowledgedOf(part, leader),
             network = NetworkOf(part, leader),
             disk = Ticks(part.Facts?.Disk);
-        return new MemberWrite(part.Member.Name, part.Member.Datacenter, part.Member.Role)
+        return new MemberWrite
         {
+            Name = part.Member.Name,
+            Datacenter = part.Member.Datacenter,
+            Role = part.Member.Role,
             IsDurable = part.Facts?.IsDurable == true || acknowledged is not null,
             DurableAfter = appended + (network / 2) + disk,
             AcknowledgedAfter = appended + acknowledged,

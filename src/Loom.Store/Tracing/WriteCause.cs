@@ -6,7 +6,7 @@ namespace Loom.Administration;
 [JsonConverter(typeof(JsonStringEnumConverter<WriteCause>))]
 public enum WriteCause
 {
-    /// <summary>The members no longer know.</summary>
+    /// <summary>The members no longer have the timings of the write.</summary>
     Unknown = 0,
 
     /// <summary>The member waited for a leader.</summary>
@@ -18,10 +18,10 @@ public enum WriteCause
     /// <summary>The link between the leader and another member, or a pause of one of their processes.</summary>
     Network = 3,
 
-    /// <summary>A member's disk.</summary>
+    /// <summary>The disk of a member took long to flush the write.</summary>
     Disk = 4,
 
-    /// <summary>The member applied this write, or those before it.</summary>
+    /// <summary>The member took long to apply this write, or the writes before it.</summary>
     Apply = 5,
 
     /// <summary>The write waited for a quorum. Which voter was late is not known.</summary>

@@ -3,8 +3,9 @@ using Loom.Store.Tracing;
 namespace Loom.Administration;
 
 /// <summary>
-/// Holds the writes that were made since <see cref="ILoomDiagnostics.RecordWrites"/>. It takes the first 1,000 and ignores the
-/// rest. Only the innermost of nested recorders gets a write. Safe from any thread.
+/// Collects the timings of the writes that your code makes after <see cref="ILoomDiagnostics.RecordWrites"/>. It keeps
+/// the first 1,000 writes and ignores the rest. If recorders are nested, only the innermost gets a write. It is
+/// thread-safe.
 /// </summary>
 public sealed class WriteRecorder : IDisposable
 {
@@ -20,12 +21,12 @@ public sealed class WriteRecorder : IDisposable
     }
 
     /// <summary>
-    /// The reports of the writes that have ended so far, in that order, failed writes too. It waits until each member has
-    /// the write on its disk or does not respond. It waits about five seconds at most, and works after
+    /// Returns a report for each recorded write that has ended, including failed writes, in the order of their ends. It
+    /// waits up to about five seconds until each member has the writes on disk. You can call it after
     /// <see cref="Dispose"/> too.
     /// </summary>
     /// <param name="cancellationToken">Stops the waiting.</param>
-    public async Task<IReadOnlyList<WriteReport>> ReportsAsync(CancellationToken cancellationToken = default)
+    public async Task<IReadOnlyList<WriteReport>> GetReportsAsync(CancellationToken cancellationToken = default)
     {
         ObservedWrite[] writes = recording?.Writes ?? [];
         await Task.WhenAll(writes.Select(write => write.Settled)).WaitAsync(cancellationToken).ConfigureAwait(false);

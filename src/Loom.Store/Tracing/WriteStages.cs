@@ -1,21 +1,31 @@
 namespace Loom.Administration;
 
 /// <summary>
-/// The stages of a write on the member where it was made, in their order. They add up to
-/// <see cref="WriteReport.Duration"/>. A stage that the write did not wait for is zero.
+/// How long a write spent in each stage, measured on the member where it was made. The stages add up to
+/// <see cref="WriteReport.Duration"/>, and a stage that the write skipped is zero.
 /// </summary>
-/// <param name="Election">Until the member found the leader under which the write was committed.</param>
-/// <param name="Queue">Until the member sent it to the leader, or appended it as the leader.</param>
-/// <param name="Forward">To the leader and back: until its entry was in the member's log.</param>
-/// <param name="Commit">Until the member knew that a quorum has it on disk. <see cref="WriteReport.Members"/> has the
-/// disks and links behind this stage.</param>
-/// <param name="Flush">Until the member's own disk had it, where that was slower than the quorum.</param>
-/// <param name="Apply">Until the member had applied it.</param>
-public sealed record WriteStages(
-    TimeSpan Election,
-    TimeSpan Queue,
-    TimeSpan Forward,
-    TimeSpan Commit,
-    TimeSpan Flush,
-    TimeSpan Apply
-);
+public sealed record WriteStages
+{
+    /// <summary>The wait for a leader.</summary>
+    public required TimeSpan Election { get; init; }
+
+    /// <summary>
+    /// The wait until the member sent the write to the leader, or appended it to the log as the leader.
+    /// </summary>
+    public required TimeSpan Queue { get; init; }
+
+    /// <summary>The way to the leader and back, until the write was in the member's own log.</summary>
+    public required TimeSpan Forward { get; init; }
+
+    /// <summary>
+    /// The wait until the member knew that a quorum had the write on disk. <see cref="WriteReport.Members"/> shows the
+    /// disks and links behind this stage.
+    /// </summary>
+    public required TimeSpan Commit { get; init; }
+
+    /// <summary>The further wait for the member's own disk, if that was slower than the quorum.</summary>
+    public required TimeSpan Flush { get; init; }
+
+    /// <summary>The time until the member had applied the write to its data.</summary>
+    public required TimeSpan Apply { get; init; }
+}

@@ -34,7 +34,7 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
 
     /// <summary>The member that leads a quorum; null: there is none.</summary>
     public SteppedMember? Leader =>
-        Network.Members.FirstOrDefault(member => HasQuorum(member) && member.Board.Status.Role == NodeRole.Leader);
+        Network.Members.FirstOrDefault(member => HasQuorum(member) && member.Board.Status.Role == ReplicaRole.Leader);
 
     /// <summary>After a start or a fault: returns when every member has noticed it, and a quorum has a leader.</summary>
     public void Settle(bool afterFault)

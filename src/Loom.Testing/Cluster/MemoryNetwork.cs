@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;

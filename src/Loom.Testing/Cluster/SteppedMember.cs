@@ -131,7 +131,7 @@ internal sealed class SteppedMember
     {
         IsDead = true;
         inbox.Clear();
-        Board.Publish(Board.Status with { Role = NodeRole.Stopped }, Board.Configuration);
+        Board.Publish(Board.Status with { Role = ReplicaRole.Stopped }, Board.Configuration);
     }
 
     private void CarryOut(ReplicaEffects effects)

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Protos.Etcd;
-using Loom.Raft;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Watch = Loom.Client.Protos.Etcd.Watch;

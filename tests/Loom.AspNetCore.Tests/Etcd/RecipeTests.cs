@@ -124,7 +124,7 @@ internal sealed class RecipeTests
             (await Assert.ThrowsAsync<RpcException>(() => observed))!.StatusCode,
             Is.EqualTo(StatusCode.Unavailable)
         );
-        Assert.That(node.Store.Status.Keys, Is.EqualTo(1), "the key was taken back");
+        Assert.That(node.Store.Status.KeyCount, Is.EqualTo(1), "the key was taken back");
     }
 
     /// <summary>

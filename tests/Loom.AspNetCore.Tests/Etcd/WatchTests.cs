@@ -320,9 +320,9 @@ internal sealed class WatchTests
             await call.NextAsync();
         }
 
-        Assert.That(node.Store.Status.Watches, Is.EqualTo(200));
+        Assert.That(node.Store.Status.WatchCount, Is.EqualTo(200));
         calls.ForEach(call => call.Dispose());
-        await Wait.UntilAsync(() => node.Store.Status.Watches == 0);
+        await Wait.UntilAsync(() => node.Store.Status.WatchCount == 0);
     }
 
     /// <summary>A client that takes nothing holds up nobody, and misses nothing when it reads on.</summary>

@@ -232,11 +232,11 @@ internal sealed class HostileCallsTests
             new RangeRequest { Key = ByteString.CopyFromUtf8("a") },
             deadline: DateTime.UtcNow.AddSeconds(60)
         );
-        for (int i = 0; i < 1_200 && node.Store.Status.Watches > 0; i++)
+        for (int i = 0; i < 1_200 && node.Store.Status.WatchCount > 0; i++)
         {
             await Task.Delay(50);
         }
 
-        Assert.That(node.Store.Status.Watches, Is.Zero, "watches of clients that have gone");
+        Assert.That(node.Store.Status.WatchCount, Is.Zero, "watches of clients that have gone");
     }
 }

@@ -231,6 +231,6 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
 
     private async Task<Revision> PutAsync(string name, string value) => await Store.PutAsync(Key(name), Bytes(value));
 
-    private ValueTask<Revision> CompactAsync(Revision to) =>
+    private Task<Revision> CompactAsync(Revision to) =>
         Store is LoomClient client ? client.CompactAsync(to) : ((ILoomReplica)Store).Maintenance.CompactAsync(to);
 }

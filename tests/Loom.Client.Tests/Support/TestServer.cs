@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Loom.Raft;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;

@@ -44,7 +44,7 @@ public sealed class FarMembersTests
             ProposalResult written = await member.ProposeAsync(new byte[1], RealCluster.Soon());
             RaftNodeStatus status = leader.Status;
             Assert.That(await leader.ReadBarrierAsync(RealCluster.Soon()), Is.GreaterThanOrEqualTo(written.Index));
-            if (status.Role == NodeRole.Leader && status.CommitIndex < written.Index)
+            if (status.Role == ReplicaRole.Leader && status.CommitIndex < written.Index)
             {
                 return true;
             }

@@ -21,7 +21,7 @@ public sealed class FormationTests
         ((IPeerEvents)host).Failed(new InvalidOperationException("the thread of a channel"));
         Assert.That(
             () => (host.Status().Role, host.Status().Failure),
-            Is.EqualTo((NodeRole.Failed, "the thread of a channel")).After(60_000, 5)
+            Is.EqualTo((ReplicaRole.Failed, "the thread of a channel")).After(60_000, 5)
         );
     }
 

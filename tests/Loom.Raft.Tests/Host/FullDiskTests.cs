@@ -20,7 +20,7 @@ public sealed class FullDiskTests
     [Category(Tier.Slow)]
     public async Task A_lone_member_pauses_and_goes_on_by_itself()
     {
-        await using RealCluster cluster = new(("solo", Loom.Raft.MemberRole.Voter));
+        await using RealCluster cluster = new(("solo", MemberRole.Voter));
         FullFiles disk = new();
         await using RaftNode node = await RaftNode.OpenAsync(
             RaftNode.SettingsFor(cluster.Options("solo"), 5) with
@@ -35,7 +35,7 @@ public sealed class FullDiskTests
         await node.WaitAsync(status => status.LogPause is not null, RealCluster.Soon());
         RaftNodeStatus paused = node.Status;
         Assert.That(paused.LogPause, Does.Contain("No space left"));
-        Assert.That((paused.Failure, paused.Role), Is.EqualTo(((string?)null, NodeRole.Leader)));
+        Assert.That((paused.Failure, paused.Role), Is.EqualTo(((string?)null, ReplicaRole.Leader)));
         Assert.That(
             calls.Count(call => call.IsCompletedSuccessfully),
             Is.GreaterThan(15).And.LessThan(Writes),
@@ -50,7 +50,7 @@ public sealed class FullDiskTests
     [Category(Tier.Slow)]
     public async Task A_paused_member_closes_in_time_and_keeps_what_it_acknowledged()
     {
-        await using RealCluster cluster = new(("solo", Loom.Raft.MemberRole.Voter));
+        await using RealCluster cluster = new(("solo", MemberRole.Voter));
         FullFiles disk = new();
         ListMachine machine = new();
         int acknowledged;
@@ -116,7 +116,7 @@ public sealed class FullDiskTests
         {
             await node.WaitForLeaderAsync(RealCluster.Soon());
         }
-        string leader = nodes.First(n => n.Value.Status.Role == NodeRole.Leader).Key;
+        string leader = nodes.First(n => n.Value.Status.Role == ReplicaRole.Leader).Key;
         RaftNode other = nodes.First(n => n.Key != leader).Value;
         disks[leader].Full = true;
         int refused = 0;
@@ -133,7 +133,7 @@ public sealed class FullDiskTests
         }
 
         Assert.That(refused, Is.Zero, "the other two go on");
-        await nodes[leader].WaitAsync(status => status.Role != NodeRole.Leader, RealCluster.Soon());
+        await nodes[leader].WaitAsync(status => status.Role != ReplicaRole.Leader, RealCluster.Soon());
         RaftNodeStatus full = nodes[leader].Status;
         Assert.That((full.LogPause is not null, full.Failure), Is.EqualTo((true, (string?)null)));
         disks[leader].Full = false;
@@ -152,7 +152,7 @@ public sealed class FullDiskTests
     [Test]
     public async Task An_applier_without_space_waits_and_goes_on_by_itself()
     {
-        await using RealCluster cluster = new(("solo", Loom.Raft.MemberRole.Voter));
+        await using RealCluster cluster = new(("solo", MemberRole.Voter));
         RaftNode node = await cluster.StartAsync("solo");
         ListMachine machine = cluster.Machine("solo");
         _ = await node.ProposeAsync("a"u8.ToArray(), RealCluster.Soon());
@@ -189,7 +189,7 @@ public sealed class FullDiskTests
     [Test]
     public async Task On_a_nearly_full_disk_a_replay_takes_in_what_fits()
     {
-        await using RealCluster cluster = new(("solo", Loom.Raft.MemberRole.Voter));
+        await using RealCluster cluster = new(("solo", MemberRole.Voter));
         await using (RaftNode node = await RaftNode.OpenAsync(cluster.Options("solo"), new ListMachine()))
         {
             for (int i = 0; i < 40; i++)
@@ -211,7 +211,7 @@ public sealed class FullDiskTests
     [Test]
     public async Task A_new_member_without_space_for_its_log_is_told_what_to_do()
     {
-        await using RealCluster cluster = new(("solo", Loom.Raft.MemberRole.Voter));
+        await using RealCluster cluster = new(("solo", MemberRole.Voter));
         RaftException refused = await RealCluster.Thrown(async () =>
             await RaftNode.OpenAsync(
                 RaftNode.SettingsFor(cluster.Options("solo"), 5) with

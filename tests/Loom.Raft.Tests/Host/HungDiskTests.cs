@@ -31,8 +31,8 @@ public sealed class HungDiskTests
         {
             await node.WaitForLeaderAsync(RealCluster.Soon());
         }
-        string leader = nodes.First(n => n.Value.Status.Role == NodeRole.Leader).Key;
-        string other = nodes.First(n => n.Value.Status.Role != NodeRole.Leader).Key;
+        string leader = nodes.First(n => n.Value.Status.Role == ReplicaRole.Leader).Key;
+        string other = nodes.First(n => n.Value.Status.Role != ReplicaRole.Leader).Key;
         _ = await nodes[other].ProposeAsync(new byte[] { 1 });
         disks[leader].Hang = true;
         int refused = 0;
@@ -40,8 +40,8 @@ public sealed class HungDiskTests
         for (long until = Environment.TickCount64 + 60_000; !isHandedOver && Environment.TickCount64 < until; )
         {
             isHandedOver =
-                nodes[leader].Status.Role != NodeRole.Leader
-                && nodes.Values.Any(node => node.Status.Role == NodeRole.Leader);
+                nodes[leader].Status.Role != ReplicaRole.Leader
+                && nodes.Values.Any(node => node.Status.Role == ReplicaRole.Leader);
             try
             {
                 _ = await nodes[other].ProposeAsync(new byte[64 * 1024]);

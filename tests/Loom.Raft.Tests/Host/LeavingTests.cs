@@ -41,7 +41,7 @@ public sealed class LeavingTests
         // A stop may be a restart. Then the member is a standby, and takes the vote at the next deployment.
         await cluster.StartAsync("east1", options => options.LeaveOnStop = false);
         await WriteAsync(cluster["east1"]);
-        Assert.That(cluster["east1"].Status.Role, Is.EqualTo(NodeRole.Standby));
+        Assert.That(cluster["east1"].Status.Role, Is.EqualTo(ReplicaRole.Standby));
     }
 
     [TestCase("west1", 60, "its datacenter has no standby")]

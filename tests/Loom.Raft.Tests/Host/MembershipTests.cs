@@ -185,7 +185,7 @@ public sealed class MembershipTests
         Assert.That(IsOut(first) && IsOut(second), Is.False);
 
         static bool IsOut(RaftNode node) =>
-            node.Status.Role == NodeRole.Failed || Says(node, "already running") || Says(node, "waiting to join");
+            node.Status.Role == ReplicaRole.Failed || Says(node, "already running") || Says(node, "waiting to join");
 
         static bool Says(RaftNode node, string what) =>
             node.Status.Problem?.Contains(what, StringComparison.Ordinal) == true;
@@ -220,7 +220,7 @@ public sealed class MembershipTests
         string leader = await cluster.LeaderAsync();
         string gone = "abc".Select(c => c.ToString()).First(name => name != leader);
         await cluster[leader].ChangeMembersAsync(Shrink(cluster, gone), RealCluster.Soon());
-        await cluster[gone].WaitAsync(s => s.Role == NodeRole.Failed, RealCluster.Soon());
+        await cluster[gone].WaitAsync(s => s.Role == ReplicaRole.Failed, RealCluster.Soon());
         Assert.That(cluster[gone].Status.Failure, Does.Contain($"{gone}").And.Contain("not a member of this cluster"));
         RaftException late = await RealCluster.Thrown(async () =>
             await cluster[gone].ProposeAsync("x"u8.ToArray(), RealCluster.Soon())
@@ -318,7 +318,7 @@ public sealed class MembershipTests
                 return false;
             }
         });
-        await cluster["a"].WaitAsync(s => s.Role == NodeRole.Failed, RealCluster.Soon());
+        await cluster["a"].WaitAsync(s => s.Role == ReplicaRole.Failed, RealCluster.Soon());
         int before = writer.Written;
         await cluster["b"].WaitAsync(_ => writer.Written > before, RealCluster.Soon());
         await writer.StopAsync();

@@ -21,7 +21,7 @@ public sealed class OneMemberTests
             );
         }
         Assert.That(await node.ReadBarrierAsync(RealCluster.Soon()), Is.GreaterThanOrEqualTo(20));
-        Assert.That(node.Status.Role, Is.EqualTo(NodeRole.Leader));
+        Assert.That(node.Status.Role, Is.EqualTo(ReplicaRole.Leader));
         UInt128 hash = node.Status.ApplyHash;
         ListMachine first = cluster.Machine("solo");
         await cluster.StopAsync("solo");
@@ -118,7 +118,7 @@ public sealed class OneMemberTests
         Assert.That(error.Code, Is.EqualTo(RaftErrorCode.Failed));
         Assert.That(error.Outcome, Is.EqualTo(WriteOutcome.Unknown), "it is in the log");
         Assert.That(node.Status.Failure, Does.Contain("broken by the test"));
-        Assert.That(node.Status.Role, Is.EqualTo(NodeRole.Failed));
+        Assert.That(node.Status.Role, Is.EqualTo(ReplicaRole.Failed));
         Assert.That(async () => await node.ReadBarrierAsync(RealCluster.Soon()), Throws.InstanceOf<RaftException>());
     }
 
@@ -169,7 +169,7 @@ public sealed class OneMemberTests
             (await RealCluster.Thrown(async () => await node.ProposeAsync(new byte[1]))).Code,
             Is.EqualTo(RaftErrorCode.Stopped)
         );
-        Assert.That(node.Status.Role, Is.EqualTo(NodeRole.Stopped));
+        Assert.That(node.Status.Role, Is.EqualTo(ReplicaRole.Stopped));
         await node.DisposeAsync();
     }
 }

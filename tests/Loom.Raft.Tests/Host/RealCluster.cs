@@ -145,7 +145,7 @@ internal sealed class RealCluster : IAsyncDisposable
     {
         foreach ((string name, (RaftNode node, _)) in running)
         {
-            if (node.Status.Role == NodeRole.Leader)
+            if (node.Status.Role == ReplicaRole.Leader)
             {
                 return name;
             }

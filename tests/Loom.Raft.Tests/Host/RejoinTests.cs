@@ -124,7 +124,7 @@ public sealed class RejoinTests
         }
         Assert.That(emptied.Status.Problem, Does.Contain($"silent: {other}"));
         await Task.Delay(1500);
-        Assert.That((emptied.Status.Role, emptied.Status.ClusterId), Is.EqualTo((NodeRole.Forming, 0UL)));
+        Assert.That((emptied.Status.Role, emptied.Status.ClusterId), Is.EqualTo((ReplicaRole.Forming, 0UL)));
         RaftException refused = await RealCluster.Thrown(async () => await emptied.ProposeAsync("y"u8.ToArray()));
         Assert.That((refused.Code, refused.Outcome), Is.EqualTo((RaftErrorCode.NoQuorum, WriteOutcome.NotApplied)));
         using CancellationTokenSource timeout = new(1500);

@@ -74,7 +74,7 @@ public sealed class SnapshotTransferTests
         }
         string victim = cluster.List.Select(m => m.Name).First(n => n != leader);
         await cluster[victim].WaitAsync(s => s.AppliedIndex >= 100 && s.CheckpointIndex > 60, RealCluster.Soon());
-        Raft.MemberId id = cluster[victim].Status.MemberId;
+        MemberId id = cluster[victim].Status.MemberId;
         await cluster.StopAsync(victim);
         cluster.Disk(victim).Lose();
         await cluster.StartAsync(victim);
@@ -97,8 +97,8 @@ public sealed class SnapshotTransferTests
         ListMachine[] machines = [.. sources.Select(cluster.Machine)];
         Array.ForEach(machines, machine => machine.OnChunk = static () => Thread.Sleep(50));
         await cluster.StartAsync(behind);
-        await Wait.UntilAsync(() => cluster[behind].Status.Snapshot is { Bytes: > 0 });
-        MemberId from = cluster[behind].Status.Snapshot!.From;
+        await Wait.UntilAsync(() => cluster[behind].Status.Snapshot is { ReceivedBytes: > 0 });
+        MemberId from = cluster[behind].Status.Snapshot!.SourceId;
         string other = sources.Single(n => cluster[n].Status.MemberId == from);
         ListMachine slow = cluster.Machine(other);
         await cluster.StopAsync(source ? other : behind).WaitAsync(Wait.Timeout);

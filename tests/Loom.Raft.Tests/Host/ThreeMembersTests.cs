@@ -21,7 +21,7 @@ public sealed class ThreeMembersTests
         await cluster.StartAsync("south");
         await Task.Delay(150);
         await cluster.StartAsync("east");
-        Assert.That(cluster["east"].Status.Role, Is.EqualTo(NodeRole.Forming));
+        Assert.That(cluster["east"].Status.Role, Is.EqualTo(ReplicaRole.Forming));
         Assert.That(cluster["east"].Status.Problem, Does.Contain("west"));
         await cluster.StartAllAsync("west");
         foreach (InitialMember member in cluster.List)
@@ -39,7 +39,7 @@ public sealed class ThreeMembersTests
                 Is.GreaterThanOrEqualTo(result.Index)
             );
         }
-        Assert.That(cluster["spare"].Status.Role, Is.EqualTo(NodeRole.Standby));
+        Assert.That(cluster["spare"].Status.Role, Is.EqualTo(ReplicaRole.Standby));
         Assert.That(cluster.Nodes.Select(n => n.Status.ClusterId).Distinct().Count(), Is.EqualTo(1));
         await cluster.AssertEqualAsync();
         // The leader writes down what it heard: client URLs and the standby's incarnation (N5).
@@ -225,7 +225,7 @@ public sealed class ThreeMembersTests
         string next = cluster.List.First(m => m.Name != leader).Name;
         MemberId target = cluster[next].Status.MemberId;
         await cluster[leader].TransferLeadershipAsync(target, RealCluster.Soon());
-        await cluster[next].WaitAsync(s => s.Role == NodeRole.Leader, RealCluster.Soon());
+        await cluster[next].WaitAsync(s => s.Role == ReplicaRole.Leader, RealCluster.Soon());
         _ = await cluster[leader].ProposeAsync("y"u8.ToArray(), RealCluster.Soon());
     }
 

@@ -32,7 +32,7 @@ internal sealed class WrongClockTests
         HashSet<(IRaftNode, long)> leases = [];
         await Wait.UntilAsync(async () =>
         {
-            if (south.Status.Role == NodeRole.Leader)
+            if (south.Status.Role == ReplicaRole.Leader)
             {
                 await south.TransferLeadershipAsync(east.Status.MemberId, RealCluster.Soon());
             }

@@ -83,7 +83,7 @@ internal sealed class ObserverCoreTests
         pair.Step(pair.Commit(term: 1, pair.Sent[0]));
 
         Assert.That(pair.Core.DivergedAt, Is.EqualTo(pair.Index));
-        Assert.That(pair.Core.CaptureStatus().Role, Is.EqualTo(NodeRole.Failed));
+        Assert.That(pair.Core.CaptureStatus().Role, Is.EqualTo(ReplicaRole.Failed));
         Assert.That(pair.Completed.Single().Known, Is.EqualTo(WriteOutcome.Unknown));
     }
 

@@ -135,7 +135,7 @@ public sealed class FailoverTests
         cluster.Lose = (from, to, _) => (from, to) == (leader.Number, 1);
         cluster.Run(900);
         Assert.That(cluster.Nodes[1].Replica.Core.Role, Is.EqualTo(RaftRole.PreCandidate));
-        Assert.That(cluster.Nodes[1].Replica.CaptureStatus() is { Role: NodeRole.Follower, IsCutOff: true });
+        Assert.That(cluster.Nodes[1].Replica.CaptureStatus() is { Role: ReplicaRole.Follower, IsCutOff: true });
         cluster.Lose = (_, _, _) => false;
         cluster.Run(200);
         Assert.That((Term, cluster.Leader), Is.EqualTo((term, leader)));

@@ -89,7 +89,7 @@ public sealed class ReplicaLifeTests
         Raft.Replica.ReadRequest read = node.Read();
         node.DiskError = new IOException("EIO");
         cluster.Until(() => node.Replica.Failure is not null);
-        Assert.That(node.Replica.CaptureStatus().Role, Is.EqualTo(NodeRole.Failed));
+        Assert.That(node.Replica.CaptureStatus().Role, Is.EqualTo(ReplicaRole.Failed));
         Assert.That(
             (node.CompletionOf(request)!.Value.Error, node.CompletionOf(request)!.Value.Known),
             Is.EqualTo((RaftErrorCode.Failed, WriteOutcome.Unknown))

@@ -93,7 +93,8 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
     }
 
     public SnapshotRefusal? Refuse(long minIndex) =>
-        SaysFetching ? new SnapshotRefusal(RefusalReason.Fetching, "it fetches, too", Fetcher.Progress?.Bytes ?? 0)
+        SaysFetching
+            ? new SnapshotRefusal(RefusalReason.Fetching, "it fetches, too", Fetcher.Progress?.ReceivedBytes ?? 0)
         : State is null ? new SnapshotRefusal(RefusalReason.TooOld, "it has nothing")
         : null;
 

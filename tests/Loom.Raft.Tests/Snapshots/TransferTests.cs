@@ -339,8 +339,8 @@ public sealed class TransferTests
         TransferCluster cluster = new(["a", "b"], bytesPerSecond: 16 * Megabyte);
         cluster[2].State = RandomBytes(64 * Megabyte);
         cluster[1].Fetcher.Want(900);
-        Assert.That(() => cluster[1].Fetcher.Progress?.Bytes, Is.GreaterThan(Megabyte).After(60_000, 5));
-        Assert.That(cluster[1].Fetcher.Progress!.From, Is.EqualTo(TransferCluster.IdOf(2)));
+        Assert.That(() => cluster[1].Fetcher.Progress?.ReceivedBytes, Is.GreaterThan(Megabyte).After(60_000, 5));
+        Assert.That(cluster[1].Fetcher.Progress!.SourceId, Is.EqualTo(TransferCluster.IdOf(2)));
         await Task.Run(cluster.Dispose).WaitAsync(Wait.Timeout);
         Assert.That(cluster[1].Begun.Single().Disposed);
     }

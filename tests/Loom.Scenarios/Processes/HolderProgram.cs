@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Loom.Raft;
 using Loom.Scenarios.Transactions;
 
 namespace Loom.Scenarios.Processes;
@@ -45,7 +44,7 @@ internal static class HolderProgram
         );
         while (await Console.In.ReadLineAsync(CancellationToken.None) is { } command)
         {
-            if (command == "transfer" && store.Status.Raft.Role == NodeRole.Leader)
+            if (command == "transfer" && store.Status.Raft.Role == ReplicaRole.Leader)
             {
                 await store.Cluster.TransferLeadershipAsync();
                 await Console.Out.WriteLineAsync("transferred");

@@ -1,5 +1,4 @@
 using System.Text;
-using Loom.Raft;
 using Loom.Server.Cli;
 using Loom.Server.Errors;
 using Loom.TestNodes;

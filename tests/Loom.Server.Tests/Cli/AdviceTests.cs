@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

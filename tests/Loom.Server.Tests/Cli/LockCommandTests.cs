@@ -205,11 +205,11 @@ internal sealed class LockCommandTests : WithNode
         Shell.Job job = shell.Start($"{Lock} --user root:pw -- sh -c 'read go'");
 
         // The watch on its own key is the holder's last call before the release.
-        await Wait.UntilAsync(() => Task.FromResult(node.Store.Status.Watches), watches => watches == 1);
+        await Wait.UntilAsync(() => Task.FromResult(node.Store.Status.WatchCount), watches => watches == 1);
         time.Advance(TimeSpan.FromMinutes(6));
         job.Type("\n");
         Assert.That(await job.EndAsync(), Is.EqualTo(new CommandRun(0, "", "")));
-        Assert.That(node.Store.Status.Keys, Is.Zero);
+        Assert.That(node.Store.Status.KeyCount, Is.Zero);
     }
 
     [Test]

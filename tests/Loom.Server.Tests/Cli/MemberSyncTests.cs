@@ -1,8 +1,7 @@
-using Loom.Client.Protos.Admin;
-using Loom.Raft;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Cluster;
 using Loom.Store.Inspection;
+using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 
 namespace Loom.Server.Tests.Cli;
 

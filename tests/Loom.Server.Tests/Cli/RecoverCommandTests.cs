@@ -283,7 +283,7 @@ internal sealed partial class RecoverCommandTests
         CommandRun again = await CommandRun.OfAsync("recover", data, "--data-dir", made, AcceptRisk);
         Assert.That(again.Code, Is.Zero, again.Error);
         await using LoomStore recovered = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = made });
-        Assert.That(recovered.Status.Keys, Is.EqualTo(Records));
+        Assert.That(recovered.Status.KeyCount, Is.EqualTo(Records));
     }
 
     [Test]

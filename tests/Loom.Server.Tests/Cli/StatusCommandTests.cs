@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Loom.Raft;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -89,5 +89,5 @@ internal sealed class VerifyCommandTests
         );
     }
 
-    private ValueTask<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
+    private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
 }

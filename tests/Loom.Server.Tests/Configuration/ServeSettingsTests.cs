@@ -1,5 +1,4 @@
 using Loom.Platform;
-using Loom.Raft;
 using Loom.Server.Configuration;
 using Loom.Store.Options;
 

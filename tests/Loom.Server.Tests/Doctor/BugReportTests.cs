@@ -217,7 +217,7 @@ internal sealed class BugReportTests
         await store.Auth.GrantRoleAsync("admin-" + Secret, "root");
         await store.Auth.EnableAsync();
         Member self = store.Status.Configuration.Find(store.Status.Raft.MemberId)!;
-        await store.As(LoomIdentity.FromUser("admin-" + Secret)).Cluster.UpdateAsync(self.Id, self.PeerUrls);
+        await store.As(LoomIdentity.FromUser("admin-" + Secret)).Cluster.UpdatePeerUrlsAsync(self.Id, self.PeerUrls);
         return (await store.Auth.AuthenticateAsync("root", "password-" + Secret)).Text;
     }
 

@@ -52,7 +52,7 @@ internal sealed class HostileConnectionsTests
             );
         }
 
-        await Wait.UntilAsync(() => node.Store.Status.Watches == 0);
+        await Wait.UntilAsync(() => node.Store.Status.WatchCount == 0);
         await ServesAsync(node);
     }
 
@@ -190,7 +190,7 @@ internal sealed class HostileConnectionsTests
 
         // Over HTTP/2 only the stream ends. What is left are the connections of both watches and of the node's own
         // client.
-        await Wait.UntilAsync(() => node.Server.Connections.Open == 3 && node.Store.Status.Watches == 1);
+        await Wait.UntilAsync(() => node.Server.Connections.Open == 3 && node.Store.Status.WatchCount == 1);
         await node.Kv.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("quiet") });
         Assert.That(await quiet.ResponseStream.MoveNext(CancellationToken.None));
         Assert.That(quiet.ResponseStream.Current.Events, Has.Count.EqualTo(1));

@@ -1,7 +1,6 @@
 using System.Reflection;
 using Grpc.Net.Client;
 using Loom.Client.Protos.Etcd;
-using Loom.Raft;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.TestNodes;
@@ -127,7 +126,7 @@ internal sealed class NodeHostStopTests
             }
 
             Store.HandingOver.TrySetResult();
-            return new ValueTask(Task.Delay(System.Threading.Timeout.Infinite, (CancellationToken)args![1]!));
+            return Task.Delay(System.Threading.Timeout.Infinite, (CancellationToken)args![1]!);
         }
     }
 }

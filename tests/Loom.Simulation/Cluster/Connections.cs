@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Raft.Replica;
 using Loom.Simulation.Engine;
 

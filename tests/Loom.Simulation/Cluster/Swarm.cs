@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Simulation.Engine;
 using Loom.Simulation.Network;
 using Loom.Simulation.Observers;

@@ -28,7 +28,7 @@ internal sealed class CounterMutationTests
         Assert.Throws<AssertionException>(() =>
             new CountersTests().A_read_needs_no_round_if_its_sender_and_the_leader_are_a_quorum(
                 sender: 4,
-                Raft.PlacementGoal.Majority,
+                PlacementGoal.Majority,
                 isQuorum: false
             )
         );

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Audit;
 using Loom.Store.Commands;
 using Loom.Store.Rules;
@@ -89,8 +88,8 @@ internal sealed class AuditFeedTests : AuditFixture
                 new()
                 {
                     User = "ann",
-                    Prefix = "a/",
-                    After = records[9].Cursor,
+                    KeyPrefix = "a/",
+                    AfterCursor = records[9].Cursor,
                 }
             ),
             Is.EqualTo((string[])["ann put +a/2", "ann txn -a/1"])
@@ -101,7 +100,7 @@ internal sealed class AuditFeedTests : AuditFixture
             await File.ReadAllTextAsync(Directory.GetFiles(Folder).Single()),
             Does.Contain("a/2").And.Not.Contain("secret").And.Not.Contain("$2a$")
         );
-        AssertRefused(() => ReadAsync(store, new() { After = "12" }), LoomErrorCode.InvalidRequest);
+        AssertRefused(() => ReadAsync(store, new() { AfterCursor = "12" }), LoomErrorCode.InvalidRequest);
     }
 
     [Test]
@@ -131,9 +130,9 @@ internal sealed class AuditFeedTests : AuditFixture
         AssertRefused(() => ReadAsync(ann), LoomErrorCode.PermissionDenied);
         AssertRefused(() => ReadAsync(store.As(LoomIdentity.Anonymous)), LoomErrorCode.AuthenticationRequired);
         await store.Auth.GrantRoleAsync("ann", "root");
-        AuditQuery query = new() { Follow = true, After = (await ReadAsync(ann))[^1].Cursor };
+        AuditQuery query = new() { Follow = true, AfterCursor = (await ReadAsync(ann))[^1].Cursor };
         await using IAsyncEnumerator<AuditRecord> feed = ann
-            .Diagnostics.AuditAsync(query)
+            .Diagnostics.ReadAuditAsync(query)
             .GetAsyncEnumerator(limit.Token);
 
         await store.Leases.GrantAsync(TimeSpan.FromSeconds(2), 7);
@@ -157,11 +156,11 @@ internal sealed class AuditFeedTests : AuditFixture
 
         Assert.That(parts, Has.Length.EqualTo(6).And.All.Property("Revision").EqualTo(new Revision(102)));
         Assert.That(
-            parts.SelectMany(part => part.Deleted).Select(key => key.ToArray()),
+            parts.SelectMany(part => part.DeletedKeys).Select(key => key.ToArray()),
             Is.EqualTo(keys.Select(Bytes))
         );
         Assert.That(
-            (await ReadAsync(store, new() { After = parts[1].Cursor })).Select(Whole),
+            (await ReadAsync(store, new() { AfterCursor = parts[1].Cursor })).Select(Whole),
             Is.EqualTo(parts[2..].Select(Whole))
         );
     }
@@ -174,9 +173,9 @@ internal sealed class AuditFeedTests : AuditFixture
             (options.AuditRetentionBytes, options.SnapshotCount, options.SnapshotCatchUpEntries) = (64 << 20, 20, 0)
         );
         await PutAsync(cluster[0], "a");
-        Raft.Member added = await cluster[1]
-            .Cluster.AddAsync("m3", ["http://127.0.0.1:1"], "dc3", Raft.MemberRole.Learner);
-        await cluster[1].Cluster.RemoveAsync(added.Id);
+        LoomMember added = await cluster[1]
+            .Cluster.AddMemberAsync("m3", ["http://127.0.0.1:1"], "dc3", MemberRole.Learner);
+        await cluster[1].Cluster.RemoveMemberAsync(added.Id);
         await PutAsync(cluster[2], "b");
         List<AuditRecord> first = await ReadAllAsync(cluster[0]);
         first = first[..(first.FindIndex(record => Line(record) == "Host put +b") + 1)];
@@ -193,7 +192,7 @@ internal sealed class AuditFeedTests : AuditFixture
             }
         }
 
-        AuditQuery rest = new() { After = (await ReadAsync(cluster[2]))[^1].Cursor, Prefix = "" };
+        AuditQuery rest = new() { AfterCursor = (await ReadAsync(cluster[2]))[^1].Cursor, KeyPrefix = "" };
         await cluster.StopAsync(2);
         Directory.Delete(Path.Combine(Root, "m2", "records"), recursive: true);
         await PutAsync(cluster[0], "missed");

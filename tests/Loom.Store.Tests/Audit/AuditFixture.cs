@@ -42,7 +42,7 @@ internal abstract class AuditFixture
     protected static async Task<List<AuditRecord>> ReadAllAsync(ILoomReplica store, AuditQuery? query = null)
     {
         List<AuditRecord> records = [];
-        await foreach (AuditRecord record in store.Diagnostics.AuditAsync(query))
+        await foreach (AuditRecord record in store.Diagnostics.ReadAuditAsync(query))
         {
             records.Add(record);
         }
@@ -61,8 +61,8 @@ internal abstract class AuditFixture
                 .. record.IsGap ? (string[])[] : [record.User ?? record.Actor.ToString()],
                 record.Operation,
                 .. record.Details.Select(detail => $"{detail.Key}={detail.Value}"),
-                .. record.Written.Select(key => "+" + Encoding.UTF8.GetString(key.Span)),
-                .. record.Deleted.Select(key => "-" + Encoding.UTF8.GetString(key.Span)),
+                .. record.WrittenKeys.Select(key => "+" + Encoding.UTF8.GetString(key.Span)),
+                .. record.DeletedKeys.Select(key => "-" + Encoding.UTF8.GetString(key.Span)),
             ]
         );
 
@@ -73,7 +73,7 @@ internal abstract class AuditFixture
     protected static void AssertRefused(Func<Task> call, LoomErrorCode code) =>
         Assert.That(call, Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(code));
 
-    protected ValueTask<LoomStore> OpenAsync(long retention = 64 << 20, long checkpointAfter = 100_000) =>
+    protected Task<LoomStore> OpenAsync(long retention = 64 << 20, long checkpointAfter = 100_000) =>
         LoomStore.OpenAsync(
             new LoomOptions
             {

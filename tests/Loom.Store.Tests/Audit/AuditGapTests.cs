@@ -40,9 +40,9 @@ internal sealed class AuditGapTests : AuditFixture
 
         AssertLines(records, "Host put +a", "Host put +b", "Host put +c", "gap reason=not-recorded", "Host put +d");
         AssertLines(await ReadAsync(on, new() { User = "no such user" }), "gap reason=not-recorded");
-        AssertLines(await ReadAsync(on, new() { After = records[3].Cursor }), "Host put +d");
+        AssertLines(await ReadAsync(on, new() { AfterCursor = records[3].Cursor }), "Host put +d");
         Assert.That(
-            (await LinesAsync(on, new() { After = "1234-99999" }))[..2],
+            (await LinesAsync(on, new() { AfterCursor = "1234-99999" }))[..2],
             Is.EqualTo((string[])["gap reason=other-cluster", "Host put +a"])
         );
     }
@@ -86,7 +86,7 @@ internal sealed class AuditGapTests : AuditFixture
             await PutAsync(store, "lost", "lost too");
             AssertLines(await ReadAsync(store), "gap reason=write-failed");
             Assert.That(
-                await store.Diagnostics.EventsAsync(default),
+                await store.Diagnostics.GetEventsAsync(default),
                 Has.Some.Property("Name").EqualTo("AuditNotWritten")
             );
             File.Delete(Folder);
@@ -178,7 +178,7 @@ internal sealed class AuditGapTests : AuditFixture
         await using LoomStore store = await OpenAsync(retention: 1 << 20);
         await PutAsync(store, "first");
         await using IAsyncEnumerator<AuditRecord> slow = store
-            .Diagnostics.AuditAsync(new() { Follow = true })
+            .Diagnostics.ReadAuditAsync(new() { Follow = true })
             .GetAsyncEnumerator();
         Assert.That(await NextLineAsync(slow), Is.EqualTo("Host put +first"));
 
@@ -190,7 +190,7 @@ internal sealed class AuditGapTests : AuditFixture
         // A record of members outlives retention, and has a gap behind it too.
         long[] kept =
         [
-            .. (await ReadAsync(store, new() { After = slow.Current.Cursor }))
+            .. (await ReadAsync(store, new() { AfterCursor = slow.Current.Cursor }))
                 .SkipWhile(r => r.IsGap)
                 .Select(r => r.Revision.Number),
         ];

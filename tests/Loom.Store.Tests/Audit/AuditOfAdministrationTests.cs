@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Tests.Events;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -22,7 +21,7 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
 
         await (await root.Maintenance.OpenBackupAsync()).DisposeAsync();
         MemberId stranger = new(0xAB);
-        Assert.That(async () => await root.Cluster.RemoveAsync(stranger), Throws.InstanceOf<LoomException>());
+        Assert.That(async () => await root.Cluster.RemoveMemberAsync(stranger), Throws.InstanceOf<LoomException>());
 
         Assert.That(await LinesAsync(store, new() { User = "ann" }), Is.Empty);
         Assert.That(
@@ -83,7 +82,7 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
         // A member that has restarted does not know which of its files hold such records.
         await using LoomStore again = await OpenAsync(retention: 1 << 20);
         await using IAsyncEnumerator<AuditRecord> slow = again
-            .Diagnostics.AuditAsync(new() { Follow = true })
+            .Diagnostics.ReadAuditAsync(new() { Follow = true })
             .GetAsyncEnumerator();
         while (await NextLineAsync(slow) != expected[0]) { }
 

@@ -46,7 +46,7 @@ internal sealed class SharedEntryTests : AuditFixture
             for (int i = 0; i < records.Count; i += 37)
             {
                 Assert.That(
-                    await LinesAsync(store, new() { After = records[i].Cursor }),
+                    await LinesAsync(store, new() { AfterCursor = records[i].Cursor }),
                     Is.EqualTo(expected[(i + 1)..])
                 );
             }

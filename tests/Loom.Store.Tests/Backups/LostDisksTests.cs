@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Loom.Raft;
 using Loom.Store.Backups;
 using Loom.Store.Tests.Events;
 using Loom.Store.Tests.Jobs;

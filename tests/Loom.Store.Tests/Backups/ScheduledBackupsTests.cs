@@ -48,7 +48,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
                 await store.PutAsync("large"u8.ToArray(), new byte[1 << 20]);
             }
 
-            hash = await store.Maintenance.HashAsync();
+            hash = await store.Maintenance.ComputeHashAsync();
             await Wait.UntilAsync(() => Scheduled().Any(name => name.Revision == hash.Revision.Number), "a backup");
             await host.StopAsync();
         }
@@ -56,7 +56,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         LoomOptions restored = Options("1h", "restored");
         LoomBackup.Restore(LoomBackup.List(Folder)[^1].Path, restored, revisionBump: 0);
         await using LoomStore again = await LoomStore.OpenAsync(restored);
-        Assert.That(await again.Maintenance.HashAsync(), Is.EqualTo(hash));
+        Assert.That(await again.Maintenance.ComputeHashAsync(), Is.EqualTo(hash));
         Assert.That(again.Get("a"u8.ToArray())!.Value.ToArray(), Is.EqualTo(Secret));
     }
 

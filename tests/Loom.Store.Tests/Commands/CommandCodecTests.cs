@@ -1,5 +1,4 @@
 using CsCheck;
-using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.TestSupport;

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
@@ -27,7 +26,7 @@ internal sealed class ClusterEventsTests
         await File.WriteAllBytesAsync(JournalPath, bytes);
 
         await using LoomStore store = await OpenAsync();
-        IReadOnlyList<LoomEvent> events = await store.Diagnostics.EventsAsync(default);
+        IReadOnlyList<LoomEvent> events = await store.Diagnostics.GetEventsAsync(default);
 
         string[] names = [.. events.Select(e => e.Name)];
         Assert.That(
@@ -39,7 +38,7 @@ internal sealed class ClusterEventsTests
             Is.EqualTo(1),
             "the first start was in the damaged slot"
         );
-        Assert.That(await store.Diagnostics.EventsAsync(events[^1].Time.AddHours(1)), Is.Empty);
+        Assert.That(await store.Diagnostics.GetEventsAsync(events[^1].Time.AddHours(1)), Is.Empty);
     }
 
     [Test]
@@ -57,7 +56,7 @@ internal sealed class ClusterEventsTests
 
         await using LoomStore again = await OpenAsync();
         Assert.That(
-            (await again.Diagnostics.EventsAsync(default)).Count(e => e.Name == "MemberStarted"),
+            (await again.Diagnostics.GetEventsAsync(default)).Count(e => e.Name == "MemberStarted"),
             Is.EqualTo(2)
         );
     }
@@ -69,9 +68,9 @@ internal sealed class ClusterEventsTests
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
 
-        Assert.That(await store.As(LoomIdentity.FromUser("root")).Diagnostics.EventsAsync(default), Is.Not.Empty);
+        Assert.That(await store.As(LoomIdentity.FromUser("root")).Diagnostics.GetEventsAsync(default), Is.Not.Empty);
         Assert.That(
-            async () => await store.As(LoomIdentity.FromUser("ann")).Diagnostics.EventsAsync(default),
+            async () => await store.As(LoomIdentity.FromUser("ann")).Diagnostics.GetEventsAsync(default),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.PermissionDenied)
         );
     }
@@ -88,20 +87,21 @@ internal sealed class ClusterEventsTests
 
         // The journal of m1 must have seen m2 connected. Its next look comes with a change that it reports.
         await Wait.UntilAsync(() => cluster[1].Status.Raft.Peers.All(peer => peer.Connected));
-        Member added = await cluster[0].Cluster.AddAsync("m3", ["http://127.0.0.1:1"], "dc3", MemberRole.Learner);
+        LoomMember added = await cluster[0]
+            .Cluster.AddMemberAsync("m3", ["http://127.0.0.1:1"], "dc3", MemberRole.Learner);
         await UntilAsync(cluster[0], e => e is { Name: "MemberAdded", Member: "m1" } && e.Text.Contains("m3 in dc3"));
-        await cluster[0].Cluster.RemoveAsync(added.Id);
+        await cluster[0].Cluster.RemoveMemberAsync(added.Id);
         await UntilAsync(cluster[0], e => e is { Name: "MemberRemoved", Member: "m1" });
         await UntilAsync(cluster[1], e => e is { Name: "MemberChangeAsked", Member: "m0" });
 
         await cluster.StopAsync(2);
         await UntilAsync(cluster[0], e => e is { Name: "MemberLost", Member: "m1" } && e.Text.Contains("m2 in dc2"));
-        Assert.That(await cluster[0].Diagnostics.EventsAsync(default), Has.None.Property("Member").EqualTo("m2"));
+        Assert.That(await cluster[0].Diagnostics.GetEventsAsync(default), Has.None.Property("Member").EqualTo("m2"));
 
         await cluster.StartAsync(2);
         await UntilAsync(cluster[0], e => e is { Name: "MemberBack", Member: "m1" });
         await UntilAsync(cluster[0], e => e is { Name: "LeaderElected", Member: "m2" });
-        Assert.That(await cluster[0].Diagnostics.EventsAsync(default), Is.Ordered.By("Time"));
+        Assert.That(await cluster[0].Diagnostics.GetEventsAsync(default), Is.Ordered.By("Time"));
 
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
@@ -111,10 +111,10 @@ internal sealed class ClusterEventsTests
 
     private static async Task UntilAsync(LoomStore store, Func<LoomEvent, bool> wanted) =>
         await Wait.UntilAsync(
-            async () => await store.Diagnostics.EventsAsync(default),
+            async () => await store.Diagnostics.GetEventsAsync(default),
             events => events.Any(wanted),
             events => string.Join('\n', events)
         );
 
-    private ValueTask<LoomStore> OpenAsync() => LoomStore.OpenAsync(new() { DataDirectory = root, PasswordCost = 4 });
+    private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(new() { DataDirectory = root, PasswordCost = 4 });
 }

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.TestSupport;
 
 namespace Loom.Store.Tests.Events;

@@ -125,7 +125,7 @@ internal sealed class AddLoomTests
                 (options.Name, options.Datacenter, options.ElectionTimeout.TotalSeconds),
                 Is.EqualTo(("east1", "east", 2d))
             );
-            Assert.That(options.PlacementGoal, Is.EqualTo(Raft.PlacementGoal.TwoDatacenters));
+            Assert.That(options.PlacementGoal, Is.EqualTo(PlacementGoal.TwoDatacenters));
             Assert.That(options.AdvertiseClientUrls, Is.EqualTo(new[] { "http://a:1", "http://b:2" }));
             Assert.That(
                 options.InitialCluster.Select(member =>

@@ -116,7 +116,7 @@ internal sealed class HostStartTests
         await using LoomStore third = await LoomStore.OpenAsync(Of(2));
         await Wait.UntilAsync(() =>
             new[] { second, third }.All(store =>
-                store.Status is { Raft.ClusterId: not 0, Configuration.IsJoint: false, Keys: 1 } status
+                store.Status is { Raft.ClusterId: not 0, Configuration.IsJoint: false, KeyCount: 1 } status
                 && status.Configuration.Voters.Count() == 3
                 && status.Raft.AppliedIndex == first.Status.Raft.LastIndex
             )
@@ -129,7 +129,7 @@ internal sealed class HostStartTests
         await using LoomStore emptied = await LoomStore.OpenAsync(Of(0));
         await Wait.UntilAsync(() => emptied.Status.Raft.AppliedIndex > 0);
         Assert.That(emptied.Status.Raft.ClusterId, Is.EqualTo(second.Status.Raft.ClusterId));
-        await Wait.UntilAsync(() => emptied.Status.Keys == 1);
+        await Wait.UntilAsync(() => emptied.Status.KeyCount == 1);
     }
 
     private IHost Build(Action<LoomOptions> configure, Action<LoomBuilder>? more = null)

@@ -43,7 +43,7 @@ internal sealed class KeyedStoresTests
 
             Assert.That(() => builder.Configuration["rate"], Is.EqualTo("7").After(60_000, 10));
             Assert.That(sessions.Get(Key), Is.Not.Null);
-            Assert.That(main.Status.Keys, Is.Zero);
+            Assert.That(main.Status.KeyCount, Is.Zero);
             HealthReport ready = await host
                 .Services.GetRequiredService<HealthCheckService>()
                 .CheckHealthAsync(check => check.Tags.Contains("ready"));

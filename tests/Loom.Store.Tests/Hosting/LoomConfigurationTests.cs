@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Security.Authentication;
 using System.Text;
-using Loom.Raft;
 using Loom.Store.Hosting;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;

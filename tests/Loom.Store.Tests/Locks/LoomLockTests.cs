@@ -112,7 +112,7 @@ internal sealed class LoomLockTests
 
         using CancellationTokenSource stop = new();
         Task waiting = report.AcquireAsync(stop.Token).AsTask();
-        await Wait.UntilAsync(() => store.Status.Watches == 2);
+        await Wait.UntilAsync(() => store.Status.WatchCount == 2);
         await stop.CancelAsync();
         Assert.That(
             () => waiting,

@@ -31,13 +31,13 @@ internal sealed class LeaseExpiryTests
         LeaseGrant later = await store.Leases.GrantAsync(TimeSpan.FromHours(1));
         node.ClusterTime = 6_000_000_000;
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(30));
-        while (store.Status.Keys == Leases)
+        while (store.Status.KeyCount == Leases)
         {
             time.Advance(TimeSpan.FromMilliseconds(250));
             await Task.Delay(20, limit.Token);
         }
 
-        while (store.Status.Keys > 0)
+        while (store.Status.KeyCount > 0)
         {
             await Task.Delay(10, limit.Token);
         }

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
@@ -91,7 +90,7 @@ internal sealed class QuotaHistoryTests
         await Wait.UntilAsync(() => store.Status.Alarms.Count == 1);
         Assert.That(
             store.Status.Alarms[0],
-            Is.EqualTo(new Alarm(AlarmKind.NoSpace, store.Status.Raft.MemberId, IsAutomatic: true))
+            Is.EqualTo(new Alarm(AlarmKind.NoSpace, store.Status.Raft.MemberId, isAutomatic: true))
         );
     }
 

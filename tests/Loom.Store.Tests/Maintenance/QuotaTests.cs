@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
@@ -26,7 +25,7 @@ internal sealed class QuotaTests
         Assert.That(written, Is.InRange(90, 97), "a thousand bytes each, and a little more");
         Assert.That(
             store.Status.Alarms,
-            Is.EqualTo(new[] { new Alarm(AlarmKind.NoSpace, store.Status.Raft.MemberId, IsAutomatic: true) }),
+            Is.EqualTo(new[] { new Alarm(AlarmKind.NoSpace, store.Status.Raft.MemberId, isAutomatic: true) }),
             "raised before the caller was answered"
         );
 
@@ -109,7 +108,7 @@ internal sealed class QuotaTests
         );
         await store.PutAsync("a"u8.ToArray(), new byte[1]);
         Volatile.Write(ref free, 1000);
-        await Wait.UntilAsync(() => store.Status.SpaceRefusal is not null && store.Status.Alarms.Count == 1);
+        await Wait.UntilAsync(() => store.Status.LowDiskReason is not null && store.Status.Alarms.Count == 1);
         Assert.That(store.Status.Alarms[0].Kind, Is.EqualTo(AlarmKind.LowDisk));
         LoomException refused = (
             await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync("a"u8.ToArray(), new byte[1]))

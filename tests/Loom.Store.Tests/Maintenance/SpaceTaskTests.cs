@@ -168,13 +168,13 @@ internal sealed class SpaceTaskTests
         Assert.That(task.Tick(Well with { Alarms = foreign }).Alarms, Is.Empty, "a follower leaves others alone");
         Assert.That(
             task.Tick(Well with { Leads = true, Alarms = foreign })
-                .Alarms.Select(command => (command.Raises, command.Alarm.Kind, command.Alarm.Member.Value)),
+                .Alarms.Select(command => (command.Raises, command.Alarm.Kind, command.Alarm.MemberId.Value)),
             Is.EqualTo(new[] { (false, AlarmKind.NoSpace, 9ul), (false, AlarmKind.LowDisk, 9ul) }),
             "2 and 3 are there and answer for themselves"
         );
         Assert.That(
             task.Tick(Well with { Leads = true, Alarms = foreign, Peers = [Peer(2, 0, connected: false), Peer(3, 1)] })
-                .Alarms.Select(command => (command.Alarm.Kind, command.Alarm.Member.Value)),
+                .Alarms.Select(command => (command.Alarm.Kind, command.Alarm.MemberId.Value)),
             Is.EqualTo(new[] { (AlarmKind.NoSpace, 2ul), (AlarmKind.NoSpace, 9ul), (AlarmKind.LowDisk, 9ul) }),
             "2 is silent, and the state is small"
         );
@@ -184,7 +184,7 @@ internal sealed class SpaceTaskTests
     public void An_unwatched_disk_is_never_low() =>
         Assert.That(new SpaceTask(Quota, 0).Tick(Well with { FreeBytes = 0 }).Alarms, Is.Empty);
 
-    private static Alarm LowDisk(ulong member) => new(AlarmKind.LowDisk, new MemberId(member), IsAutomatic: true);
+    private static Alarm LowDisk(ulong member) => new(AlarmKind.LowDisk, new MemberId(member), isAutomatic: true);
 
     private static Member Member(ulong id, MemberRole role = MemberRole.Voter) =>
         new(new MemberId(id), id, $"m{id}", "dc", role, [], []);

@@ -96,10 +96,10 @@ internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
     }
 
     public async Task AddMemberAsync() =>
-        await store.Cluster.AddAsync("west2", ["http://127.0.0.1:1"], "west", cancellationToken: ct);
+        await store.Cluster.AddMemberAsync("west2", ["http://127.0.0.1:1"], "west", cancellationToken: ct);
 
     public async Task RemoveMemberAsync() =>
-        await store.Cluster.RemoveAsync(store.Cluster.Members.Single(member => member.Name == "west2").Id, ct);
+        await store.Cluster.RemoveMemberAsync(store.Cluster.Members.Single(member => member.Name == "west2").Id, ct);
 
     /// <summary>The condition makes the write safe to repeat, whatever became of the try before.</summary>
     /// <returns>How many tries had an unknown outcome.</returns>

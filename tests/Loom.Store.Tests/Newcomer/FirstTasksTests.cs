@@ -18,7 +18,7 @@ internal sealed class FirstTasksTests
     public async Task OpenAsync()
     {
         directory = Directory.CreateTempSubdirectory("loom-first-").FullName;
-        Raft.InitialMember self = new("east1", "east", Raft.MemberRole.Voter, [$"http://127.0.0.1:{FreePorts.Take()}"]);
+        InitialMember self = new("east1", "east", MemberRole.Voter, [$"http://127.0.0.1:{FreePorts.Take()}"]);
         store = await LoomStore.OpenAsync(
             new LoomOptions
             {

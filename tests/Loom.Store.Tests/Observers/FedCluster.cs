@@ -61,7 +61,7 @@ internal sealed class FedCluster : IAsyncDisposable
 
     public Task UntilFedByAsync(LoomStore observer, int member) =>
         Wait.UntilAsync(
-            () => observer.Status.Raft is { Role: NodeRole.Observer } raft && raft.Source == Members[member].Id,
+            () => observer.Status.Raft is { Role: ReplicaRole.Observer } raft && raft.Source == Members[member].Id,
             () => $"{observer.Status.Raft}"
         );
 

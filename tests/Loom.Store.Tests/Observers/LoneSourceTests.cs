@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Observers.FedCluster;
@@ -64,7 +63,7 @@ internal sealed class LoneSourceTests : IDisposable
         Assert.That(await observer.Auth.RequireUserAsync(), Is.Null);
     }
 
-    private ValueTask<LoomStore> OpenMemberAsync(string directory) =>
+    private Task<LoomStore> OpenMemberAsync(string directory) =>
         LoomStore.OpenAsync(
             new LoomOptions
             {
@@ -75,7 +74,7 @@ internal sealed class LoneSourceTests : IDisposable
             }
         );
 
-    private ValueTask<LoomStore> OpenObserverAsync() =>
+    private Task<LoomStore> OpenObserverAsync() =>
         LoomStore.OpenAsync(
             new LoomOptions
             {

@@ -1,5 +1,4 @@
 using System.Text;
-using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Observers.FedCluster;

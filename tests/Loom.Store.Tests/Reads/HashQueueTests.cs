@@ -24,10 +24,10 @@ internal sealed class HashQueueTests
         await using LoomStore store = await OpenAsync(records);
         using CancellationTokenSource cancelFirst = new();
         using CancellationTokenSource cancelSecond = new();
-        Task<HashResult> first = store.Maintenance.HashAsync(cancellationToken: cancelFirst.Token).AsTask();
+        Task<HashResult> first = store.Maintenance.ComputeHashAsync(cancellationToken: cancelFirst.Token);
         await records.Entered.WaitAsync(Timeout);
-        Task<HashResult> second = store.Maintenance.HashAsync(cancellationToken: cancelSecond.Token).AsTask();
-        Task<HashResult> third = store.Maintenance.HashAsync().AsTask();
+        Task<HashResult> second = store.Maintenance.ComputeHashAsync(cancellationToken: cancelSecond.Token);
+        Task<HashResult> third = store.Maintenance.ComputeHashAsync();
 
         await cancelSecond.CancelAsync();
         Assert.That(
@@ -44,7 +44,10 @@ internal sealed class HashQueueTests
             Throws.InstanceOf<OperationCanceledException>(),
             "in the middle of the records"
         );
-        Assert.That((await third.WaitAsync(Timeout)).Hash, Is.EqualTo((await store.Maintenance.HashAsync()).Hash));
+        Assert.That(
+            (await third.WaitAsync(Timeout)).Hash,
+            Is.EqualTo((await store.Maintenance.ComputeHashAsync()).Hash)
+        );
     }
 
     [Test]
@@ -52,7 +55,7 @@ internal sealed class HashQueueTests
     {
         using StoppingRecords records = new();
         LoomStore store = await OpenAsync(records);
-        Task<HashResult> hash = store.Maintenance.HashAsync().AsTask();
+        Task<HashResult> hash = store.Maintenance.ComputeHashAsync();
         await records.Entered.WaitAsync(Timeout);
         long began = Stopwatch.GetTimestamp();
         Task closing = store.DisposeAsync().AsTask();
@@ -78,16 +81,16 @@ internal sealed class HashQueueTests
         await using LoomStore store = await OpenAsync(records);
         Task<HashResult>[] all =
         [
-            .. Enumerable.Range(0, HashQueue.MaxWaiting + 1).Select(_ => store.Maintenance.HashAsync().AsTask()),
+            .. Enumerable.Range(0, HashQueue.MaxWaiting + 1).Select(_ => store.Maintenance.ComputeHashAsync()),
         ];
         Assert.That(
-            async () => await store.Maintenance.HashAsync(),
+            async () => await store.Maintenance.ComputeHashAsync(),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Overloaded)
         );
         records.LetGo();
         HashResult[] results = await Task.WhenAll(all).WaitAsync(Timeout);
         Assert.That(results.Select(r => r.Hash).Distinct().Count(), Is.EqualTo(1));
-        Assert.That((await store.Maintenance.HashAsync()).Hash, Is.EqualTo(results[0].Hash));
+        Assert.That((await store.Maintenance.ComputeHashAsync()).Hash, Is.EqualTo(results[0].Hash));
     }
 
     private static async Task<LoomStore> OpenAsync(StoppingRecords records)

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.TestSupport;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Loom.Raft;
 using Loom.Store.Tests.Jobs;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;

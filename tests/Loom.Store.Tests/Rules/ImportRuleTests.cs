@@ -41,8 +41,8 @@ internal sealed class ImportRuleTests
             () => store.DeleteAsync(KeyRange.Single(A)).AsTask(),
             () => Task.FromResult(store.WatchAsync(new WatchQuery(KeyRange.All))),
             () => store.Leases.RevokeAsync(5).AsTask(),
-            () => store.Maintenance.CompactAsync(new Revision(2)).AsTask(),
-            () => store.Maintenance.OpenBackupAsync().AsTask(),
+            () => store.Maintenance.CompactAsync(new Revision(2)),
+            () => store.Maintenance.OpenBackupAsync(),
         ];
         foreach (Func<Task> call in calls)
         {

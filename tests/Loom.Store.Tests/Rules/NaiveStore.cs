@@ -32,8 +32,8 @@ internal sealed class NaiveStore
     public long Alarm(bool raises, Alarm alarm)
     {
         bool changed = raises
-            ? alarms.Add((alarm.Kind, alarm.Member.Value))
-            : alarms.Remove((alarm.Kind, alarm.Member.Value));
+            ? alarms.Add((alarm.Kind, alarm.MemberId.Value))
+            : alarms.Remove((alarm.Kind, alarm.MemberId.Value));
         return raises || changed ? 1 : 0;
     }
 

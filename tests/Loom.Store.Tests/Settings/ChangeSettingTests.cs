@@ -28,7 +28,7 @@ public sealed class ChangeSettingTests
         await store.PutAsync(Key, new byte[200_000]);
 
         SettingChange tried = await store.Cluster.PreviewSettingAsync("quota", "102400");
-        Assert.That((tried.Before, tried.After), Is.EqualTo(("2GiB", "100KiB")));
+        Assert.That((tried.OldValue, tried.NewValue), Is.EqualTo(("2GiB", "100KiB")));
         Assert.That(tried.Effect, Does.Contain("dropped for good").And.EndWith("until the state is below 90 KiB."));
         await store.PutAsync("other"u8.ToArray(), Key);
 
@@ -105,7 +105,7 @@ public sealed class ChangeSettingTests
         Assert.That(refused!.Message, Does.Contain(text));
         Assert.That(refused.Outcome, Is.EqualTo(WriteOutcome.NotApplied));
         await Assert.ThatAsync(
-            () => store.Cluster.PreviewSettingAsync(name, value).AsTask(),
+            () => store.Cluster.PreviewSettingAsync(name, value),
             Throws.Exception.Message.EqualTo(refused.Message)
         );
         Assert.That(store.Cluster.Settings, Is.EqualTo(before));
@@ -183,7 +183,7 @@ public sealed class ChangeSettingTests
         );
 
     private static (string Value, bool IsShared) Find(LoomStore store, string name) =>
-        store.Cluster.Settings.Where(one => one.Name == name).Select(one => (one.Value, one.IsShared)).Single();
+        store.Cluster.Settings.Where(one => one.Name == name).Select(one => (one.Value, one.IsClusterWide)).Single();
 
     private async Task<LoomStore> OpenAsync(LoomOptions? options = null)
     {

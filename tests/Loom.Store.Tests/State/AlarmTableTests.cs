@@ -30,14 +30,14 @@ internal sealed class AlarmTableTests
                         new SortedDictionary<(AlarmKind, ulong), Alarm>();
                     foreach ((Alarm alarm, bool raises) in steps)
                     {
-                        table = raises ? table.With(alarm) : table.Without(alarm.Kind, alarm.Member.Value);
+                        table = raises ? table.With(alarm) : table.Without(alarm.Kind, alarm.MemberId.Value);
                         if (raises)
                         {
-                            model.TryAdd((alarm.Kind, alarm.Member.Value), alarm);
+                            model.TryAdd((alarm.Kind, alarm.MemberId.Value), alarm);
                         }
                         else
                         {
-                            model.Remove((alarm.Kind, alarm.Member.Value));
+                            model.Remove((alarm.Kind, alarm.MemberId.Value));
                         }
                     }
 
@@ -62,7 +62,7 @@ internal sealed class AlarmTableTests
             12,
             7,
             AlarmTable
-                .Empty.With(new Alarm(AlarmKind.NoSpace, new MemberId(3), IsAutomatic: true))
+                .Empty.With(new Alarm(AlarmKind.NoSpace, new MemberId(3), isAutomatic: true))
                 .With(new Alarm(AlarmKind.Corrupt, new MemberId(2))),
             new AllLeases([new Lease(4, 60, 9), new Lease(-1, 5, long.MaxValue)]),
             AuthState.Initial,

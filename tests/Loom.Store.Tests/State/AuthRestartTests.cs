@@ -1,5 +1,4 @@
 using System.Text;
-using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Tests.Snapshots;
 using Loom.Store.Tests.Storage;
@@ -230,20 +229,18 @@ internal sealed class AuthRestartTests
         ];
         return Task.WhenAll(
             members.Select(member =>
-                LoomStore
-                    .OpenAsync(
-                        new LoomOptions
-                        {
-                            Name = member.Name,
-                            DataDirectory = Path.Combine(root, member.Name),
-                            InitialCluster = members,
-                            ListenPeerUrls = member.PeerUrls,
-                            PasswordCost = 4,
-                            AuthTokenTimeToLive = tokenTimeToLive,
-                            RequestTimeout = TimeSpan.FromMinutes(1),
-                        }
-                    )
-                    .AsTask()
+                LoomStore.OpenAsync(
+                    new LoomOptions
+                    {
+                        Name = member.Name,
+                        DataDirectory = Path.Combine(root, member.Name),
+                        InitialCluster = members,
+                        ListenPeerUrls = member.PeerUrls,
+                        PasswordCost = 4,
+                        AuthTokenTimeToLive = tokenTimeToLive,
+                        RequestTimeout = TimeSpan.FromMinutes(1),
+                    }
+                )
             )
         );
     }
@@ -268,7 +265,7 @@ internal sealed class AuthRestartTests
 
     private static async Task CheckAsync(LoomStore store)
     {
-        Assert.That((await store.Auth.StatusAsync()) is { IsEnabled: true, AuthRevision: 10 }, Is.True);
+        Assert.That((await store.Auth.GetStatusAsync()) is { IsEnabled: true, AuthRevision: 10 }, Is.True);
         Assert.That(
             store.Replica.Machine.ReadLeases(
                 (leases, _) => leases.TryFind(Lease, out Loom.Store.State.Lease lease) ? lease.Owner : "none"
@@ -278,7 +275,7 @@ internal sealed class AuthRestartTests
         );
         Assert.That((await store.Auth.ListUsersAsync()).Names, Is.EqualTo(new[] { "ann", "root" }));
         Assert.That(
-            (await store.Auth.GetRoleAsync("r")).Permissions.Select(one =>
+            (await store.Auth.GetRolePermissionsAsync("r")).Permissions.Select(one =>
                 (one.Kind, Encoding.UTF8.GetString(one.Range.Start.Span))
             ),
             Is.EqualTo(new[] { (PermissionKind.ReadWrite, "a/"), (PermissionKind.Read, "b") })
@@ -287,7 +284,10 @@ internal sealed class AuthRestartTests
             () => store.As(LoomIdentity.Anonymous).GetAsync(B("b"), ReadConsistency.Linearizable),
             LoomErrorCode.AuthenticationRequired
         );
-        await DeniedAsync(() => store.Auth.AuthenticateAsync("gone", Password), LoomErrorCode.AuthenticationFailed);
+        await DeniedAsync<AuthToken>(
+            async () => await store.Auth.AuthenticateAsync("gone", Password),
+            LoomErrorCode.AuthenticationFailed
+        );
         ILoomStore ann = store.As(LoomIdentity.FromToken((await store.Auth.AuthenticateAsync("ann", Password)).Text));
         Assert.That((await ann.GetAsync(B("b"), ReadConsistency.Linearizable))!.Value.ToArray(), Is.EqualTo(B("1")));
         await ann.PutAsync(B("a/1"), B("v"));

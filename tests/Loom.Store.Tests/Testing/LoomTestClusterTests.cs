@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Tests.Jobs;
 using Loom.Testing;
 using NUnit.Framework;
@@ -150,7 +149,7 @@ internal sealed class LoomTestClusterTests
         await cluster[cluster.Leader!].Cluster.TransferLeadershipAsync(cluster[next].Status.Raft.MemberId);
         Assert.That(cluster.Leader, Is.EqualTo(next));
         Assert.That(
-            async () => await cluster[next].Cluster.RemoveAsync(new MemberId(1)),
+            async () => await cluster[next].Cluster.RemoveMemberAsync(new MemberId(1)),
             Throws.InstanceOf<NotSupportedException>()
         );
     }

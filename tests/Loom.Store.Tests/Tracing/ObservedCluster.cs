@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.TestSupport;
 
 namespace Loom.Store.Tests.Tracing;
@@ -88,7 +87,7 @@ internal sealed class ObservedCluster : IAsyncDisposable
             await Task.Delay(100);
         }
 
-        return (await recorder.ReportsAsync()).SingleOrDefault() ?? new WriteReport { Failure = "not formed" };
+        return (await recorder.GetReportsAsync()).SingleOrDefault() ?? new WriteReport { Failure = "not formed" };
     }
 
     /// <summary>Every member has the write, and all its figures are there.</summary>

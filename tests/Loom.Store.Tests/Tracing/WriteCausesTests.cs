@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Tracing;
 using NUnit.Framework;
 
@@ -31,7 +30,15 @@ public sealed class WriteCausesTests
             Member = "lead",
             Leader = "lead",
             Duration = all,
-            Stages = new WriteStages(default, default, default, Commit: all, default, default),
+            Stages = new WriteStages
+            {
+                Election = default,
+                Queue = default,
+                Forward = default,
+                Commit = all,
+                Flush = default,
+                Apply = default,
+            },
 
             // The holder votes too, and its flush came with its receipt. It did not complete the quorum.
             Members = [Voter("lead", 1), Voter("near", 100 - held), Voter("far", 100)],
@@ -41,8 +48,11 @@ public sealed class WriteCausesTests
     }
 
     private static MemberWrite Voter(string name, int acknowledged) =>
-        new(name, name, MemberRole.Voter)
+        new()
         {
+            Name = name,
+            Datacenter = name,
+            Role = MemberRole.Voter,
             AcknowledgedAfter = TimeSpan.FromMilliseconds(acknowledged),
             Network = TimeSpan.FromMilliseconds(acknowledged - 1),
             Disk = TimeSpan.FromMilliseconds(1),

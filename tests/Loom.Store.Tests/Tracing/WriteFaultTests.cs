@@ -36,7 +36,7 @@ internal sealed class WriteFaultTests
             );
             Assert.That(stages.Forward == TimeSpan.Zero, Is.EqualTo(report.Member == report.Leader));
             Assert.That(
-                report.Datacenters.Select(first => first.Datacenter),
+                report.FirstPerDatacenter.Select(first => first.Datacenter),
                 Is.EquivalentTo((string[])["east", "west", "south"])
             );
             Assert.That(report.Members.Select(member => member.IsDurable), Is.All.True);
@@ -84,7 +84,7 @@ internal sealed class WriteFaultTests
 
         // A member that made none of these writes finds them.
         SlowWrites slow = await Wait.UntilAsync(
-            () => cluster[needed].Diagnostics.SlowestWritesAsync(SlowWrites.MaxCount),
+            () => cluster[needed].Diagnostics.GetSlowestWritesAsync(SlowWrites.MaxCount),
             slow => slow.Problems.Count == 0
         );
         Assert.That(slow.Writes.Select(write => write.Member), Is.SupersetOf((string[])[Standby, slower]));
@@ -142,15 +142,15 @@ internal sealed class WriteFaultTests
                 ).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
                 );
-                return await recorder.ReportsAsync();
+                return await recorder.GetReportsAsync();
             },
             reports => reports.Count > 0
         );
-        WriteReport failed = (await recorder.ReportsAsync())[0];
+        WriteReport failed = (await recorder.GetReportsAsync())[0];
         Assert.That((failed.Index, failed.Stages), Is.EqualTo((0L, (WriteStages?)null)));
         Assert.That(failed.Failure, Is.Not.Null);
         await Wait.UntilAsync(
-            () => cluster[Standby].Diagnostics.SlowestWritesAsync(),
+            () => cluster[Standby].Diagnostics.GetSlowestWritesAsync(),
             slow => slow.Problems.Count == 3 && slow.Writes.Count > 0
         );
     }

@@ -55,7 +55,7 @@ internal sealed class WriteReportTests
         recorder.Dispose();
         await store.PutAsync(Bytes("later"), default);
 
-        IReadOnlyList<WriteReport> reports = await recorder.ReportsAsync();
+        IReadOnlyList<WriteReport> reports = await recorder.GetReportsAsync();
         Assert.That(
             reports.Select(report => (report.Operation, Encoding.UTF8.GetString(report.Key.Span))),
             Is.EqualTo([("put", "a"), ("transaction", new string('b', 256))])
@@ -84,7 +84,7 @@ internal sealed class WriteReportTests
 
         await store.PutAsync(Bytes("secret"), Bytes("secret"));
 
-        Assert.That((await recorder.ReportsAsync()).Single().TraceId, Is.EqualTo(caller.TraceId.ToHexString()));
+        Assert.That((await recorder.GetReportsAsync()).Single().TraceId, Is.EqualTo(caller.TraceId.ToHexString()));
         Activity Span(string name) => ended.Single(span => span.OperationName == name);
         Assert.That(Span("loom.write").ParentSpanId, Is.EqualTo(caller.SpanId));
         Assert.That(Span("loom.commit").ParentSpanId, Is.EqualTo(Span("loom.write").SpanId));
@@ -103,7 +103,7 @@ internal sealed class WriteReportTests
         await guarded.Auth.AddUserAsync("ann", null);
         await guarded.Auth.EnableAsync();
         Task<SlowWrites> AskAsync(LoomIdentity who) =>
-            guarded.As(who).Diagnostics.SlowestWritesAsync(SlowWrites.MaxCount);
+            guarded.As(who).Diagnostics.GetSlowestWritesAsync(SlowWrites.MaxCount);
 
         // Until one of the puts is among the slowest, and this member has answered in time.
         await Wait.UntilAsync(

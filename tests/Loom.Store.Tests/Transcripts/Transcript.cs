@@ -271,7 +271,7 @@ internal sealed class Transcript : IDisposable
             HashResult hash = reads.Hash(revision);
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"{hash.Hash} compacted {hash.CompactRevision} at {hash.HashRevision} revision {hash.Revision}"
+                $"{hash.Hash} compacted {hash.CompactRevision} at {hash.HashedRevision} revision {hash.Revision}"
             );
         }
         catch (LoomException exception)
@@ -336,7 +336,7 @@ internal sealed class Transcript : IDisposable
     private static string Show(Alarm alarm) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{alarm.Kind} of {alarm.Member.Value}{(alarm.IsAutomatic ? " (automatic)" : "")}"
+            $"{alarm.Kind} of {alarm.MemberId.Value}{(alarm.IsAutomatic ? " (automatic)" : "")}"
         );
 
     private static string Previous(IReadOnlyList<KeyValue> pairs, string indent) =>

@@ -59,7 +59,7 @@ internal sealed class WatchOnDiskTests
         ];
         for (long revision = 40; revision <= 600; revision += 40)
         {
-            await store.Maintenance.CompactAsync(new Revision(revision), physical: true);
+            await store.Maintenance.CompactAsync(new Revision(revision), waitUntilFreed: true);
         }
 
         await Task.WhenAll(readers);
@@ -133,6 +133,6 @@ internal sealed class WatchOnDiskTests
     private static byte[] Key(int number) =>
         Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"key/{number:d3}"));
 
-    private ValueTask<LoomStore> OpenAsync() =>
+    private Task<LoomStore> OpenAsync() =>
         LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory, RecordMemoryBytes = 16 << 20 });
 }

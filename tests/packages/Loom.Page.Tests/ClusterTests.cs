@@ -74,15 +74,15 @@ internal sealed class ClusterTests : BrowserTest
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1", "west1", "south1", "east2");
         ILoomReplica store = fleet["east2"];
-        Member? Find(string name) => store.Cluster.Members.FirstOrDefault(member => member.Name == name);
+        LoomMember? Find(string name) => store.Cluster.Members.FirstOrDefault(member => member.Name == name);
 
         // The page is that of a standby, which never leads: it must ask the leader to hand over.
         await Tab.GotoAsync(fleet.Url("east2") + "#/members");
         await Expect(Rows("Members", "leader")).ToHaveCountAsync(1);
-        string next = store.Status.Raft.Leader == Find("west1")!.Id ? "south1" : "west1";
+        string next = store.Status.Leader?.Id == Find("west1")!.Id ? "south1" : "west1";
         await ChooseAsync(next, "transfer");
         await TryAsync($"{next}{next[..^1]}voterleader");
-        Assert.That(store.Status.Raft.Leader, Is.Not.EqualTo(Find(next)!.Id));
+        Assert.That(store.Status.Leader?.Id, Is.Not.EqualTo(Find(next)!.Id));
         await ApplyAsync();
         await Expect(Rows("Members", "leader")).ToContainTextAsync(next);
 

@@ -18,7 +18,7 @@ internal static class AlarmTranslation
     public static Wire.AlarmMember Of(Alarm alarm) =>
         new()
         {
-            MemberID = alarm.Member.Value,
+            MemberID = alarm.MemberId.Value,
             Alarm = alarm.Kind switch
             {
                 AlarmKind.NoSpace or AlarmKind.LowDisk => Wire.AlarmType.Nospace,

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Grpc.Core;
 using Loom.Client.Translation;
-using Loom.Raft;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 
@@ -87,7 +86,7 @@ internal static class EtcdError
     {
         (StatusCode status, string text) =
             exception.Outcome == WriteOutcome.Unknown ? (StatusCode.Unavailable, TimedOut)
-            : exception is MembershipException refused ? Words(refused.Refusal)
+            : exception is MembershipException refused ? Words(refused.Reason)
             : Words(exception.Code);
         if (text.Length == 0)
         {

@@ -47,6 +47,6 @@ internal readonly struct RestoreOutput(LoomRestoreReport report, bool dry) : IJs
     public long Epoch => report.Epoch;
     public long Keys => report.Backup.Keys;
     public long Records => report.Records;
-    public IEnumerable<string> Members => report.Members.Members.Select(member => member.Name);
+    public IEnumerable<string> Members => report.Configuration.Members.Select(member => member.Name);
     public IEnumerable<string> Settings => report.Settings.Select(one => $"{one.Name}={one.Value}");
 }

@@ -160,7 +160,7 @@ internal sealed class RecoverCommand
 
     private static void Advise(CommandSession session, LoomRestoreReport made, string same)
     {
-        foreach (Member other in made.Members.Members.Where(one => one.Name != made.Name))
+        foreach (Member other in made.Configuration.Members.Where(one => one.Name != made.Name))
         {
             session.Note(
                 $"note: for {other.Name}, copy {made.Backup.Path} to its machine, and run there: loom backup restore {Path.GetFileName(made.Backup.Path)} --data-dir NEW --name {other.Name}{same}"

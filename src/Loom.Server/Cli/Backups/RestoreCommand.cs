@@ -65,7 +65,7 @@ internal static class RestoreCommand
             );
             session.Progress.Clear();
             Write(session.Data, report with { Backup = report.Backup with { Path = path } }, dry);
-            if (report.HasOldToken && report.Members.Members.Any(one => one.PeerUrls.Count > 0))
+            if (report.HasOldToken && report.Configuration.Members.Any(one => one.PeerUrls.Count > 0))
             {
                 session.Note(
                     "warning: the new cluster has the token of the old one. While old members run, an emptied member may join them, or refuse to join. Keep them stopped, or restore with a new --initial-cluster-token"
@@ -121,7 +121,7 @@ internal static class RestoreCommand
     }
 
     private static string Next(LoomRestoreReport report) =>
-        report.Members.Members.Count == 1
+        report.Configuration.Members.Count == 1
             ? "note: start it with: loom serve and the same options"
             : "note: restore the other members from the same file with the same options, then start all with: loom serve and the same options";
 
@@ -132,7 +132,7 @@ internal static class RestoreCommand
             ("directory", report.DataDirectory),
             (
                 "member",
-                $"{report.Name} of {string.Join(", ", report.Members.Members.Select(m => m.Name).Order(StringComparer.Ordinal))}"
+                $"{report.Name} of {string.Join(", ", report.Configuration.Members.Select(m => m.Name).Order(StringComparer.Ordinal))}"
             ),
             (
                 "revision",

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Loom.Raft;
 using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Backups;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Loom.Client.Calls;
 using Loom.Client.Connections;
@@ -101,6 +102,15 @@ internal sealed class CommandClient : IAsyncDisposable
     /// <summary>Runs a change of the store.</summary>
     /// <exception cref="CommandException">It has failed. The message says whether it was applied.</exception>
     public Task<T> WriteAsync<T>(Func<LoomClient, ValueTask<T>> change) => RunAsync(change, write: true);
+
+    /// <inheritdoc cref="ReadAsync{T}(Func{LoomClient, ValueTask{T}})"/>
+    [OverloadResolutionPriority(1)]
+    public Task<T> ReadAsync<T>(Func<LoomClient, Task<T>> reads) => ReadAsync(store => new ValueTask<T>(reads(store)));
+
+    /// <inheritdoc cref="WriteAsync{T}(Func{LoomClient, ValueTask{T}})"/>
+    [OverloadResolutionPriority(1)]
+    public Task<T> WriteAsync<T>(Func<LoomClient, Task<T>> change) =>
+        RunAsync(store => new ValueTask<T>(change(store)), write: true);
 
     /// <summary>Any RPC that is safe to repeat.</summary>
     public Task<T> ReadAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc, TimeSpan? timeout = null) =>

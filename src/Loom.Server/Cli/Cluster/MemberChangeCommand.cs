@@ -5,6 +5,7 @@ using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
 using ClusterService = Loom.Client.Protos.Admin.Cluster.ClusterClient;
+using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 
 namespace Loom.Server.Cli.Cluster;
 

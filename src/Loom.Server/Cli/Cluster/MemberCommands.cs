@@ -1,11 +1,11 @@
 using System.CommandLine;
 using Loom.AspNetCore.Admin;
-using Loom.Client.Protos.Admin;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
 using Loom.Store.Options;
+using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 
 namespace Loom.Server.Cli.Cluster;
 

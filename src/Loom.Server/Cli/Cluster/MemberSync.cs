@@ -1,8 +1,7 @@
 using System.CommandLine;
-using Loom.Client.Protos.Admin;
-using Loom.Raft;
 using Loom.Store.Inspection;
 using Loom.Store.Options;
+using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 
 namespace Loom.Server.Cli.Cluster;
 

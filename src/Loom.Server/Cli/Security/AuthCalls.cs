@@ -12,7 +12,7 @@ internal static class AuthCalls
     public static async Task<int> ChangeAuthAsync(
         this CommandSession session,
         AccessChangeOutput change,
-        Func<ILoomAuth, CancellationToken, ValueTask<Revision>> call
+        Func<ILoomAuth, CancellationToken, Task<Revision>> call
     )
     {
         await session.Client.WriteAsync(store => call(store.Auth, session.CancellationToken));
@@ -23,7 +23,7 @@ internal static class AuthCalls
     public static async Task<int> ListNamesAsync(
         this CommandSession session,
         string listName,
-        Func<ILoomAuth, CancellationToken, ValueTask<AuthNames>> call
+        Func<ILoomAuth, CancellationToken, Task<AuthNames>> call
     )
     {
         AuthNames all = await session.Client.ReadAsync(store => call(store.Auth, session.CancellationToken));

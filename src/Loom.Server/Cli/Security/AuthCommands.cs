@@ -77,7 +77,7 @@ internal static class AuthCommands
     private static async Task<int> StatusAsync(ParseResult parsed, CommandSession session) =>
         Write(
             session,
-            (await session.Client.ReadAsync(store => store.Auth.StatusAsync(session.CancellationToken))).IsEnabled
+            (await session.Client.ReadAsync(store => store.Auth.GetStatusAsync(session.CancellationToken))).IsEnabled
         );
 
     private static int Write(CommandSession session, bool isEnabled)

@@ -17,7 +17,7 @@ internal sealed record RolePermissions(string Name, IReadOnlyList<Permission> Pe
         }
 
         AuthPermissions found = await session.Client.ReadAsync(store =>
-            store.Auth.GetRoleAsync(role, session.CancellationToken)
+            store.Auth.GetRolePermissionsAsync(role, session.CancellationToken)
         );
         return new(role, found.Permissions);
     }

@@ -56,7 +56,7 @@ internal sealed class UserCommands(CommandLineOptions common)
     private static async Task<int> ShowAsync(CommandSession session, string name)
     {
         AuthNames user = await session.Client.ReadAsync(store =>
-            store.Auth.GetUserAsync(name, session.CancellationToken)
+            store.Auth.GetUserRolesAsync(name, session.CancellationToken)
         );
         List<RolePermissions> roles = [];
         foreach (string role in user.Names)

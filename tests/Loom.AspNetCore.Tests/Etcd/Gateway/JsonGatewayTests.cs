@@ -127,7 +127,7 @@ internal sealed class JsonGatewayTests
             await ReadUntilAsync(client, "\"created\":true");
         }
 
-        await Wait.UntilAsync(() => node.Store.Status.Watches == 0);
+        await Wait.UntilAsync(() => node.Store.Status.WatchCount == 0);
     }
 
     [Test]

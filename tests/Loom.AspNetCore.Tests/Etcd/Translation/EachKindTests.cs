@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Raft;
 using Loom.TestSupport;
 using Wire = Loom.Client.Protos.Etcd;
 

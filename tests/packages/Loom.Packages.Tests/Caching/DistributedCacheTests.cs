@@ -214,7 +214,7 @@ internal sealed class DistributedCacheTests
         await Cache.SetStringAsync("kept", "1");
         await Cache.SetStringAsync("a", "1", For(TimeSpan.FromSeconds(1)));
 
-        await Wait.UntilAsync(() => Store.Status.Keys == 1);
+        await Wait.UntilAsync(() => Store.Status.KeyCount == 1);
         Assert.That((await Store.Leases.ListAsync()).Ids, Is.Empty);
         Assert.That(Cache.GetString("kept"), Is.EqualTo("1"));
     }
@@ -234,7 +234,7 @@ internal sealed class DistributedCacheTests
     public async Task A_store_without_space_still_serves_a_sliding_entry()
     {
         await Cache.SetStringAsync("a", "1", options: new() { SlidingExpiration = Hour });
-        await Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, Store.Status.Raft.MemberId);
+        await Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, Store.Status.MemberId);
         clock.Advance(Hour / 2);
 
         Assert.That(await Cache.GetStringAsync("a"), Is.EqualTo("1"));
@@ -257,7 +257,7 @@ internal sealed class DistributedCacheTests
             () => Cache.SetStringAsync("a", "1", new CancellationToken(true)),
             Throws.InstanceOf<OperationCanceledException>()
         );
-        Assert.That(Store.Status.Keys, Is.Zero);
+        Assert.That(Store.Status.KeyCount, Is.Zero);
 
         await Store.PutAsync("cache/foreign"u8.ToArray(), new byte[100]);
         Assert.That(Cache.Get("foreign"), Is.Null);

@@ -133,7 +133,7 @@ internal sealed class HybridCacheTests
     /// <summary>A server that starts before its cluster has formed begins to watch a little later.</summary>
     private static Task AllFollowAsync(Fleet fleet, int count) =>
         Wait.UntilAsync(() =>
-            Enumerable.Range(0, count).All(server => fleet.Get<ILoomReplica>(server).Status.Watches == 1)
+            Enumerable.Range(0, count).All(server => fleet.Get<ILoomReplica>(server).Status.WatchCount == 1)
         );
 
     private static async Task<string?> LookAsync(Fleet fleet, int server, string key) =>

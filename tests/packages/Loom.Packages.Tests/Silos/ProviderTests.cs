@@ -129,9 +129,9 @@ internal sealed class ProviderTests
             (await Table.ReadAllAsync()).Members.Select(row => row.Item1.SiloName),
             Is.EquivalentTo(new[] { "silo2", "silo3" })
         );
-        Assert.That(store.Status.Keys, Is.EqualTo(3), "two rows and the version");
+        Assert.That(store.Status.KeyCount, Is.EqualTo(3), "two rows and the version");
         await Table.DeleteMembershipTableEntriesAsync("blue");
-        Assert.That(store.Status.Keys, Is.Zero);
+        Assert.That(store.Status.KeyCount, Is.Zero);
     }
 
     [Test]
@@ -159,7 +159,7 @@ internal sealed class ProviderTests
 
         await Storage.ClearStateAsync("count", id, one);
         Assert.That(
-            (one.RecordExists, one.ETag, one.State.Count, store.Status.Keys),
+            (one.RecordExists, one.ETag, one.State.Count, store.Status.KeyCount),
             Is.EqualTo((false, (string?)null, 0, 0))
         );
         await Assert.ThatAsync(
@@ -186,7 +186,7 @@ internal sealed class ProviderTests
             await Storage.WriteStateAsync(state, id, new GrainState<CounterState>(new()));
         }
 
-        Assert.That(store.Status.Keys, Is.EqualTo(all.Length));
+        Assert.That(store.Status.KeyCount, Is.EqualTo(all.Length));
         Assert.That(
             store.Get("orleans/shop/grains/Default/counter/a%2Fb/c"u8.ToArray()),
             Is.Not.Null,

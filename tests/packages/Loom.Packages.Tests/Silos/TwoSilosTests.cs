@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Loom.Packages.Tests.Support;
-using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -157,19 +156,19 @@ internal sealed class TwoSilosTests
         Wait.UntilAsync(async () =>
         {
             LoomStatus status = ClientStore.Status;
-            MemberId? wanted = status.Configuration.Members.FirstOrDefault(member => member.Name == "m2")?.Id;
+            MemberId? wanted = ClientStore.Cluster.Members.FirstOrDefault(member => member.Name == "m2")?.Id;
             foreach (
                 ILoomReplica store in cluster
                     .Silos.Select(StoreOf)
-                    .Where(store => wanted is not null && store.Status.Raft.Role == NodeRole.Leader)
+                    .Where(store => wanted is not null && store.Status.IsLeader)
             )
             {
-                await ((Task)store.Cluster.TransferLeadershipAsync(wanted!.Value).AsTask()).ConfigureAwait(
-                    ConfigureAwaitOptions.SuppressThrowing
-                );
+                await store
+                    .Cluster.TransferLeadershipAsync(wanted!.Value)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
-            return status.Raft.Leader == wanted;
+            return status.Leader?.Id == wanted;
         });
 
     private void StartNode()

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;

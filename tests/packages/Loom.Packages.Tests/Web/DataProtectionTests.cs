@@ -64,7 +64,7 @@ internal sealed class DataProtectionTests
             .KeyId;
 
         await fleet[0].StopAsync();
-        await Wait.UntilAsync(() => fleet.Get<ILoomReplica>(1).Status.Raft.NoQuorum);
+        await Wait.UntilAsync(() => !fleet.Get<ILoomReplica>(1).Status.HasQuorum);
 
         Assert.That(fleet.Get<IKeyManager>(1).GetAllKeys().Select(key => key.KeyId), Does.Contain(made));
     }

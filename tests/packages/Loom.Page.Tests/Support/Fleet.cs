@@ -1,6 +1,5 @@
 using System.Text;
 using Loom.AspNetCore;
-using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,11 +1,13 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Raft;
+namespace Loom.Administration;
 
-/// <summary>Why a change of the members, or of a setting, is refused. Values are on the wire: never renumber.</summary>
+/// <summary>Why the cluster refused a change of its members or of a setting.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<MembershipRefusal>))]
 public enum MembershipRefusal : byte
 {
+    // The numbers are on the wire: never renumber.
+
     /// <summary>The change contradicts itself, or has no steps.</summary>
     Invalid = 1,
 
@@ -21,22 +23,30 @@ public enum MembershipRefusal : byte
     /// <summary>A peer URL cannot be used, or none is given.</summary>
     BadPeerUrl = 5,
 
-    /// <summary>The member lacks entries that the leader has, or was never heard.</summary>
+    /// <summary>The member has not caught up with the leader, or has never connected. Try again later.</summary>
     NotInStep = 6,
 
     /// <summary>No voter would be left, none of today's would stay, or the voters could not meet the placement goal.</summary>
     NoQuorumLeft = 7,
 
-    /// <summary>Fewer datacenters or members could be lost than now.</summary>
+    /// <summary>
+    /// The cluster would survive the loss of fewer datacenters or members than it does now. To go ahead, give a reason
+    /// as <c>acceptRisk</c>.
+    /// </summary>
     LessTolerance = 8,
 
     /// <summary>The cluster has as many members or voters as it may have.</summary>
     TooManyMembers = 9,
 
-    /// <summary>One datacenter could acknowledge writes alone, and its loss would take them. Now none can.</summary>
+    /// <summary>
+    /// One datacenter could then acknowledge writes alone, so its loss could lose them. To go ahead, give a reason as
+    /// <c>acceptRisk</c>.
+    /// </summary>
     QuorumInOneDatacenter = 11,
 
-    /// <summary>The caller asked an observer. Only a member takes a change; the message names one.</summary>
+    /// <summary>
+    /// The call was made on an observer, and only a member accepts changes. The message names a member.
+    /// </summary>
     AskedObserver = 12,
 
     /// <summary>The feature level cannot rise: a member or an observer is older, or a member is not connected.</summary>

@@ -1,15 +1,23 @@
 using System.Text.Json.Serialization;
 
-namespace Loom.Raft;
+namespace Loom.Administration;
 
-/// <summary>Identity of one life of one data directory. Zero is no member.</summary>
-/// <param name="Value">Nonzero for every real member; shown in hexadecimal, as etcd does.</param>
-public readonly record struct MemberId(ulong Value) : IComparable<MemberId>, IFormattable
+/// <summary>
+/// Identifies a member of a cluster. A member that loses its data directory keeps its name, but rejoins with a new id.
+/// </summary>
+public readonly record struct MemberId : IComparable<MemberId>, IFormattable
 {
-    /// <summary>No member.</summary>
+    /// <summary>The id that names no member. It is the default value.</summary>
     public static readonly MemberId None;
 
-    /// <summary>True for <see cref="None"/>.</summary>
+    /// <summary>Makes the id with this number, for example from the digits that <c>loom member list</c> prints.</summary>
+    [JsonConstructor]
+    public MemberId(ulong value) => Value = value;
+
+    /// <summary>The id as a number. It is 0 only for <see cref="None"/>.</summary>
+    public ulong Value { get; }
+
+    /// <summary>Whether this is <see cref="None"/>, which names no member.</summary>
     [JsonIgnore]
     public bool IsNone => Value == 0;
 
@@ -23,15 +31,15 @@ public readonly record struct MemberId(ulong Value) : IComparable<MemberId>, IFo
     public string ToString(string? format, IFormatProvider? formatProvider) =>
         string.IsNullOrEmpty(format) ? ToString() : Value.ToString(format, formatProvider);
 
-    /// <summary>Order by value.</summary>
+    /// <summary>Compares two ids by their numbers.</summary>
     public static bool operator <(MemberId left, MemberId right) => left.Value < right.Value;
 
-    /// <summary>Order by value.</summary>
+    /// <summary>Compares two ids by their numbers.</summary>
     public static bool operator >(MemberId left, MemberId right) => left.Value > right.Value;
 
-    /// <summary>Order by value.</summary>
+    /// <summary>Compares two ids by their numbers.</summary>
     public static bool operator <=(MemberId left, MemberId right) => left.Value <= right.Value;
 
-    /// <summary>Order by value.</summary>
+    /// <summary>Compares two ids by their numbers.</summary>
     public static bool operator >=(MemberId left, MemberId right) => left.Value >= right.Value;
 }
