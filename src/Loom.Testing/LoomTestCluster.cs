@@ -54,9 +54,9 @@ public sealed class LoomTestCluster : IAsyncDisposable
     public LoomTestProcess StartProcess(string datacenter) => cluster.StartProcess(datacenter);
 
     /// <summary>
-    /// Simulates a network partition: cuts a datacenter off from both others.
-    /// Its store still serves local reads, which become stale. It refuses writes
-    /// and linearizable reads with <see cref="LoomErrorCode.NoQuorum"/>. The cut outlasts a restart.
+    /// Simulates a network partition: cuts a datacenter off from both others. Its store still serves local reads,
+    /// which become stale. It refuses writes and linearizable reads with <see cref="LoomErrorCode.NoQuorum"/>.
+    /// The cut outlasts a restart.
     /// </summary>
     public void Cut(string datacenter) => cluster.Cut(datacenter);
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Runtime.Versioning;
 using System.Text;
-using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
 

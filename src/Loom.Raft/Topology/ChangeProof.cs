@@ -11,7 +11,7 @@ namespace Loom.Raft.Topology;
 /// <param name="missing">Members of any role that cannot be counted on now.</param>
 internal sealed class ChangeProof(Configuration current, Configuration wanted, IReadOnlyCollection<MemberId> missing)
 {
-    public const string WayToAccept = "accept the risk with a reason (--accept-risk, or the parameter acceptRisk)";
+    public const string WayToAccept = "accept the risk with a reason (--accept-risk, acceptRisk)";
 
     private readonly PlacementProof before = PlacementProof.Of(current, missing);
     private readonly PlacementProof after = PlacementProof.Of(wanted, missing);

@@ -24,7 +24,10 @@ public sealed record MemberWrite
     /// </summary>
     public TimeSpan? DurableAfter { get; init; }
 
-    /// <summary>From the beginning of the write until the leader knew of that flush, with the same assumption.</summary>
+    /// <summary>
+    /// The time from the start of the write until the leader knew that this member had flushed it. It assumes that a
+    /// link takes as long in each direction.
+    /// </summary>
     public TimeSpan? AcknowledgedAfter { get; init; }
 
     /// <summary>
@@ -33,7 +36,9 @@ public sealed record MemberWrite
     /// </summary>
     public TimeSpan? Network { get; init; }
 
-    /// <summary>From the entry's arrival until it was flushed. That includes the wait for an earlier flush.</summary>
+    /// <summary>
+    /// The time from the arrival of the write until this member had flushed it, including the wait for an earlier flush.
+    /// </summary>
     public TimeSpan? Disk { get; init; }
 
     /// <summary>

@@ -55,7 +55,7 @@ public sealed class ChangeProofTests
             refusal is null
                 ? Is.Null
                 : Is.EqualTo(
-                    $"{refusal}; change other members in the same step, or accept the risk with a reason (--accept-risk, or the parameter acceptRisk)"
+                    $"{refusal}; change other members in the same step, or accept the risk with a reason (--accept-risk, acceptRisk)"
                 )
         );
         Assert.That(proof.Refusal("the datacenter is closed next week"), Is.Null);

@@ -20,7 +20,7 @@ internal sealed class AdministrationTests
         Assert.That((before.Role, before.IsLeader, before.HasQuorum), Is.EqualTo((ReplicaRole.Follower, false, true)));
         Assert.That((before.Leader?.Name, before.Leader?.Id), Is.EqualTo((leader, cluster[leader].Status.MemberId)));
         Assert.That(before.MissingMembers, Is.Empty);
-        Assert.That(before.FaultTolerance, Does.Contain("any one datacenter"));
+        Assert.That(before.FaultTolerance, Is.EqualTo("You can lose any one member."));
 
         cluster.Cut(follower);
 
