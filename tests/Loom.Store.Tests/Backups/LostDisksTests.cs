@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Loom.Jobs;
-using Loom.Raft;
 using Loom.Store.Backups;
 using Loom.Store.Tests.Events;
 using Loom.TestSupport;

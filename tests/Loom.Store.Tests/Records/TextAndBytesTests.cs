@@ -1,6 +1,5 @@
 using System.Text;
 using Loom.Jobs;
-using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using NUnit.Framework;

@@ -1,5 +1,4 @@
 using Loom.Jobs;
-using Loom.Raft;
 using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -151,7 +150,7 @@ internal sealed class LoomTestClusterTests
         await cluster[cluster.Leader!].Cluster.TransferLeadershipAsync(cluster[next].Status.Raft.MemberId);
         Assert.That(cluster.Leader, Is.EqualTo(next));
         Assert.That(
-            async () => await cluster[next].Cluster.RemoveAsync(new MemberId(1)),
+            async () => await cluster[next].Cluster.RemoveMemberAsync(new MemberId(1)),
             Throws.InstanceOf<NotSupportedException>()
         );
     }
