@@ -107,7 +107,7 @@ public static partial class LoomBackup
                     header,
                     revisionBump,
                     settings,
-                    bytes => Report(backup.Report.Bytes + bytes),
+                    bytes => Report(backup.Report.SizeBytes + bytes),
                     cancellationToken
                 );
             }
@@ -116,13 +116,13 @@ public static partial class LoomBackup
             {
                 Backup = backup.Report,
                 DataDirectory = copy.DataDirectory,
-                Name = copy.Name,
+                MemberName = copy.Name,
                 Members = list,
                 Revision = new Revision(header.State.Revision),
                 CompactRevision = new Revision(header.State.CompactRevision),
                 Epoch = header.State.Epoch,
-                Records = header.Content.Records,
-                HasOldToken = backup.Description.HasToken(copy.ClusterToken),
+                RecordCount = header.Content.Records,
+                ReusesClusterToken = backup.Description.HasToken(copy.ClusterToken),
                 Settings = [.. SharedSetting.All.Select(one => one.Describe(list, copy)).Where(one => one.IsShared)],
             };
         }

@@ -65,7 +65,7 @@ public static partial class LoomBackup
             keys,
             cancellationToken
         );
-        return report.Keys > 0 ? report : throw NodeErrors.EmptyBackup(report);
+        return report.KeyCount > 0 ? report : throw NodeErrors.EmptyBackup(report);
     }
 
     /// <summary>

@@ -12,7 +12,7 @@ public sealed record LoomRestoreReport
     public required string DataDirectory { get; init; }
 
     /// <summary>The member.</summary>
-    public required string Name { get; init; }
+    public required string MemberName { get; init; }
 
     /// <summary>The members of the new cluster, as listed.</summary>
     public required Configuration Members { get; init; }
@@ -27,13 +27,13 @@ public sealed record LoomRestoreReport
     public required long Epoch { get; init; }
 
     /// <summary>Records in it.</summary>
-    public required long Records { get; init; }
+    public required long RecordCount { get; init; }
 
     /// <summary>
     /// The new cluster has the token of the backup's cluster. Then the old members must stay stopped: a member that is
     /// started with an empty directory cannot always tell the two clusters apart.
     /// </summary>
-    public bool HasOldToken { get; init; }
+    public bool ReusesClusterToken { get; init; }
 
     /// <summary>
     /// The settings that the new cluster keeps of the backup. At its first start, a value on which the options of all voters
@@ -46,14 +46,14 @@ public sealed record LoomRestoreReport
     /// <summary>What the operator may not expect of the new cluster.</summary>
     internal IEnumerable<string> Warnings()
     {
-        if (Backup.Keys == 0)
+        if (Backup.KeyCount == 0)
         {
             yield return "the backup holds no key, so the new cluster is empty";
         }
 
-        if (Backup.LostValues > 0)
+        if (Backup.LostValueCount > 0)
         {
-            yield return $"{Backup.LostValues} keys have no value, because no member had a good copy. Run loom doctor, which names them. An older backup may have them";
+            yield return $"{Backup.LostValueCount} keys have no value, because no member had a good copy. Run loom doctor, which names them. An older backup may have them";
         }
 
         if (Backup.Configuration.Goal == PlacementGoal.TwoDatacenters && Members.Goal == PlacementGoal.Majority)

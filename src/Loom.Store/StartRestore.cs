@@ -151,7 +151,7 @@ internal static class StartRestore
             BackupEvents.BackupRestored,
             "This member is restored from {Path}, with {Keys} keys of the cluster {Cluster:x}. It begins at revision {Revision}, with the settings {Settings}.",
             report.Backup.Path,
-            report.Backup.Keys,
+            report.Backup.KeyCount,
             report.Backup.ClusterId,
             report.Revision.Number,
             report.SettingsText

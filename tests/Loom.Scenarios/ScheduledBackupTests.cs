@@ -61,11 +61,11 @@ public sealed class ScheduledBackupTests
             Assert.That(Files($"loom-{alone.Name}-*"), Has.Length.EqualTo(2));
             Assert.That(
                 await MetricAsync(alone, LastSuccess),
-                Is.EqualTo(TimeOf(LoomBackup.List(Folder).Last(file => file.Member == alone.Name)))
+                Is.EqualTo(TimeOf(LoomBackup.List(Folder).Last(file => file.MemberName == alone.Name)))
             );
         }
 
-        string backup = LoomBackup.List(Folder).Last(file => file.Member == "south").Path;
+        string backup = LoomBackup.List(Folder).Last(file => file.MemberName == "south").Path;
         await RunAsync("backup", "test", backup, "--backup-key-file", KeyFile);
         using ProcessCluster restored = Clusters.NewThree(Path.Combine(root, "new"));
         string[] restore = ["backup", "restore", backup, $"--backup-key-file={KeyFile}", "--bump-revision=0"];

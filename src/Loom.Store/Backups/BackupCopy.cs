@@ -29,7 +29,7 @@ internal sealed class BackupCopy(Stream source, Stream target, CancellationToken
             LoomBackupReport report = BackupInspection.Run(Name, copy, cancellationToken).Report;
             encrypting?.Complete();
             destination.Flush();
-            return report with { KeyId = keys?.Ids[^1] };
+            return report with { EncryptionKeyId = keys?.Ids[^1] };
         }
         catch (RaftException exception)
         {

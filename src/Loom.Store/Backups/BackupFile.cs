@@ -73,7 +73,7 @@ internal static class BackupFile
                 ? backup
                 : backup with
                 {
-                    Report = backup.Report with { KeyId = keyId, Bytes = source.Length() },
+                    Report = backup.Report with { EncryptionKeyId = keyId, SizeBytes = source.Length() },
                 };
         }
         catch (RaftException exception)
@@ -204,7 +204,7 @@ internal static class BackupFile
     {
         if (
             BackupName.Parse(source.Name) is { } name
-            && name with { Cluster = found.ClusterId, Revision = found.Revision.Number, Keys = found.Keys } is var right
+            && name with { Cluster = found.ClusterId, Revision = found.Revision.Number, Keys = found.KeyCount } is var right
             && right != name
         )
         {

@@ -75,13 +75,13 @@ internal static class BackupListing
 
         LoomBackupFile[] scheduled =
         [
-            .. files.Where(file => file.ClusterId == highest.ClusterId && file.Member is not null),
+            .. files.Where(file => file.ClusterId == highest.ClusterId && file.MemberName is not null),
         ];
         return scheduled
             .Where(file => file.Time > highest.Time && file.Time <= DateTimeOffset.UtcNow)
             .Where(file =>
                 scheduled.Any(earlier =>
-                    earlier.Member == file.Member && earlier.Time < file.Time && earlier.Revision > file.Revision
+                    earlier.MemberName == file.MemberName && earlier.Time < file.Time && earlier.Revision > file.Revision
                 )
             )
             .MaxBy(file => file.Time)
@@ -111,12 +111,12 @@ internal static class BackupListing
             string? keyId = null;
             bool isBackup =
                 file.Bytes > 0 && BackupFile.BeginsAsBackup(storage, file.Name, out keyId, cancellationToken);
-            return BackupName.Parse(file.Name) is { } name ? Named(storage, file, name) with { KeyId = keyId }
+            return BackupName.Parse(file.Name) is { } name ? Named(storage, file, name) with { EncryptionKeyId = keyId }
                 : isBackup
                     ? WithStart(
                         Unnamed(storage, file) with
                         {
-                            KeyId = keyId,
+                            EncryptionKeyId = keyId,
                         },
                         storage.SourceOf(file.Name, cancellationToken),
                         keyId is null ? null : keys
@@ -136,7 +136,7 @@ internal static class BackupListing
         {
             Path = storage.PathOf(file.Name),
             Name = file.Name,
-            Bytes = file.Bytes,
+            SizeBytes = file.Bytes,
             Time = file.Written,
         };
 
@@ -144,10 +144,10 @@ internal static class BackupListing
         Unnamed(storage, file) with
         {
             Time = name.Time,
-            Member = name.Member,
+            MemberName = name.Member,
             ClusterId = name.Cluster,
             Revision = new Revision(name.Revision),
-            Keys = name.Keys,
+            KeyCount = name.Keys,
         };
 
     private static LoomBackupFile WithStart(LoomBackupFile file, BackupSource source, LoomBackupKeys? keys)
@@ -155,7 +155,7 @@ internal static class BackupListing
         try
         {
             (ulong cluster, long revision, long live) = BackupFile.ReadStart(source, keys);
-            return file with { ClusterId = cluster, Revision = new Revision(revision), Keys = live };
+            return file with { ClusterId = cluster, Revision = new Revision(revision), KeyCount = live };
         }
         catch (RaftException)
         {

@@ -10,13 +10,13 @@ public sealed record LoomBackupFile
     public string Name { get; init; } = "";
 
     /// <summary>Its length.</summary>
-    public required long Bytes { get; init; }
+    public required long SizeBytes { get; init; }
 
     /// <summary>When a scheduled backup began. For another backup, when the file was last written.</summary>
     public required DateTimeOffset Time { get; init; }
 
     /// <summary>The member that wrote it; null: the file has not the name of a scheduled backup.</summary>
-    public string? Member { get; init; }
+    public string? MemberName { get; init; }
 
     /// <summary>The cluster that it is of; null: its name does not tell, and it is encrypted or damaged.</summary>
     public ulong? ClusterId { get; init; }
@@ -25,8 +25,8 @@ public sealed record LoomBackupFile
     public Revision? Revision { get; init; }
 
     /// <summary>Its live keys; null as for <see cref="ClusterId"/>.</summary>
-    public long? Keys { get; init; }
+    public long? KeyCount { get; init; }
 
     /// <summary>The key that encrypts it (<see cref="LoomBackupKeys.Ids"/>); null: it names no key.</summary>
-    public string? KeyId { get; init; }
+    public string? EncryptionKeyId { get; init; }
 }

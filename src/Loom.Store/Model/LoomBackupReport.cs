@@ -9,14 +9,14 @@ public sealed record LoomBackupReport
     public required string Path { get; init; }
 
     /// <summary>Its length.</summary>
-    public required long Bytes { get; init; }
+    public required long SizeBytes { get; init; }
 
     /// <summary>SHA-256 of everything in it but itself, the last 32 bytes; in hexadecimal digits.</summary>
     /// <remarks>For an encrypted backup it is the hash of the decrypted bytes.</remarks>
     public required string Hash { get; init; }
 
     /// <summary>The id of the key that encrypts the file; null: it is not encrypted.</summary>
-    public string? KeyId { get; init; }
+    public string? EncryptionKeyId { get; init; }
 
     /// <summary>Revision of the state.</summary>
     public required Revision Revision { get; init; }
@@ -28,16 +28,16 @@ public sealed record LoomBackupReport
     public required long Epoch { get; init; }
 
     /// <summary>Live keys.</summary>
-    public required long Keys { get; init; }
+    public required long KeyCount { get; init; }
 
     /// <summary>Records: versions of keys, and deletions.</summary>
-    public required long Records { get; init; }
+    public required long RecordCount { get; init; }
 
     /// <summary>
     /// Keys whose values the backup lacks, because no member had a good copy. After a restore, reads of these keys fail
     /// until they are written again.
     /// </summary>
-    public long LostValues { get; init; }
+    public long LostValueCount { get; init; }
 
     /// <summary>Index of the last entry of the log in it.</summary>
     public required long Index { get; init; }

@@ -47,14 +47,14 @@ internal static class BackupInspection
         new()
         {
             Path = path,
-            Bytes = reader.Position,
+            SizeBytes = reader.Position,
             Hash = Convert.ToHexStringLower(reader.Digest),
             Revision = new Revision(reader.Header.State.Revision),
             CompactRevision = new Revision(reader.Header.State.CompactRevision),
             Epoch = reader.Header.State.Epoch,
-            Keys = reader.Header.LiveKeys,
-            Records = reader.Header.Content.Records,
-            LostValues = lostValues,
+            KeyCount = reader.Header.LiveKeys,
+            RecordCount = reader.Header.Content.Records,
+            LostValueCount = lostValues,
             Index = reader.Description.At.Index,
             Term = reader.Description.At.Term,
             ClusterId = reader.Description.ClusterId,

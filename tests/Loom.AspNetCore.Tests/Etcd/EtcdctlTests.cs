@@ -193,7 +193,7 @@ internal sealed class EtcdctlTests
                     CountOnly = true,
                 }
             );
-            Assert.That((report.Revision.Number, report.Keys), Is.EqualTo((all.Header.Revision, all.Count)));
+            Assert.That((report.Revision.Number, report.KeyCount), Is.EqualTo((all.Header.Revision, all.Count)));
         }
         finally
         {

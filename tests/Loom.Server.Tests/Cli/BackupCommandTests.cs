@@ -43,7 +43,7 @@ internal sealed class BackupCommandTests
             Is.EqualTo(
                 new CommandRun(
                     0,
-                    $"backup\t{file}\nrevision\t3, not compacted\nkeys\t1, 2 records\nbytes\t{report.Bytes}\nhash\t{report.Hash}\nsource\tdefault of cluster c1, entry 2 of term 2\n",
+                    $"backup\t{file}\nrevision\t3, not compacted\nkeys\t1, 2 records\nbytes\t{report.SizeBytes}\nhash\t{report.Hash}\nsource\tdefault of cluster c1, entry 2 of term 2\n",
                     ""
                 )
             )

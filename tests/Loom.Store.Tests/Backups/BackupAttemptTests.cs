@@ -35,7 +35,7 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         string empty = (await Attempt(store).RunAsync(Start.AddHours(2), default)).Path;
 
         Assert.That(
-            LoomBackup.List(Folder).Select(file => (file.Path, file.Keys)),
+            LoomBackup.List(Folder).Select(file => (file.Path, file.KeyCount)),
             Is.EqualTo(new (string, long?)[] { (full, 1), (empty, 0) })
         );
         Assert.That(
@@ -58,7 +58,7 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         );
         File.Copy(path, wrong);
 
-        Assert.That(LoomBackup.TestRestore(path, Keys).Keys, Is.EqualTo(1));
+        Assert.That(LoomBackup.TestRestore(path, Keys).KeyCount, Is.EqualTo(1));
         Assert.That(
             () => LoomBackup.TestRestore(wrong, Keys),
             Throws.Exception.Message.Contains($"rename it to {name}")
@@ -119,7 +119,7 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         {
             Path = "later",
             Name = "later",
-            Bytes = 1,
+            SizeBytes = 1,
             Time = Start,
             ClusterId = 2,
             Revision = new(1_000_000_002),
@@ -244,7 +244,7 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         LoomBackupKeys.Rotate(KeyFile);
         await Attempt(store).RunAsync(Start.AddHours(1), default);
 
-        Assert.That(LoomBackup.List(Folder).Select(file => file.KeyId), Is.EqualTo(Keys.Ids));
+        Assert.That(LoomBackup.List(Folder).Select(file => file.EncryptionKeyId), Is.EqualTo(Keys.Ids));
     }
 
     [TestCase("east-1")]

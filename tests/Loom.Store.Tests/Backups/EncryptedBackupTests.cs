@@ -18,10 +18,10 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
 
         byte[] bytes = await File.ReadAllBytesAsync(FileName);
         Assert.That((archive.AsSpan().IndexOf(Secret) > 0, bytes.AsSpan().IndexOf(Secret)), Is.EqualTo((true, -1)));
-        Assert.That((saved.Hash, saved.Bytes, saved.KeyId), Is.EqualTo((plain.Hash, (long)bytes.Length, Keys.Ids[0])));
+        Assert.That((saved.Hash, saved.SizeBytes, saved.EncryptionKeyId), Is.EqualTo((plain.Hash, (long)bytes.Length, Keys.Ids[0])));
         Assert.That(LoomBackup.TestRestore(FileName, Keys).Hash, Is.EqualTo(plain.Hash));
         Assert.That(
-            LoomBackup.List(Root).Select(file => (file.Path, file.KeyId)),
+            LoomBackup.List(Root).Select(file => (file.Path, file.EncryptionKeyId)),
             Is.EquivalentTo(new[] { (FileName, (string?)Keys.Ids[0]), (plain.Path, null) })
         );
     }
@@ -65,8 +65,8 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
         LoomBackupKeys after = LoomBackupKeys.Rotate(KeyFile);
         LoomBackupReport newer = await LoomBackup.SaveAsync(new MemoryStream(archive), FileName + "2", after);
 
-        Assert.That(after.Ids, Is.EqualTo(new[] { before.Ids[0], newer.KeyId }).And.Unique);
-        Assert.That(LoomBackup.Verify(FileName, after).KeyId, Is.EqualTo(before.Ids[0]));
+        Assert.That(after.Ids, Is.EqualTo(new[] { before.Ids[0], newer.EncryptionKeyId }).And.Unique);
+        Assert.That(LoomBackup.Verify(FileName, after).EncryptionKeyId, Is.EqualTo(before.Ids[0]));
         Assert.That(Refusal(() => LoomBackup.Verify(newer.Path, before)), Does.Contain("has only these keys"));
     }
 

@@ -30,7 +30,7 @@ internal sealed class BackupArchiveTests
                 .And.Property("Index")
                 .EqualTo(6)
         );
-        Assert.That(report.Bytes, Is.EqualTo(archive.Length));
+        Assert.That(report.SizeBytes, Is.EqualTo(archive.Length));
         Assert.That(archive.Length % 512, Is.EqualTo(32), "etcdctl takes what has the SHA-256 behind whole blocks");
         Assert.That(archive[^32..], Is.EqualTo(SHA256.HashData(archive.AsSpan(0, archive.Length - 32))));
         Assert.That(report.Hash, Is.EqualTo(Convert.ToHexStringLower(archive.AsSpan(archive.Length - 32))));

@@ -63,7 +63,7 @@ internal sealed class ClusterRepairTests
         Assert.That(await ReadAsync(cluster[0], Keys), Is.EqualTo(Value(0)));
 
         Flip(FirstFile(cluster[2]), 2);
-        Assert.That((await BackUpAsync(cluster, 2)).LostValues, Is.Zero);
+        Assert.That((await BackUpAsync(cluster, 2)).LostValueCount, Is.Zero);
     }
 
     [Test]
@@ -86,11 +86,11 @@ internal sealed class ClusterRepairTests
         Assert.That(refusal.Message, Does.Contain("\"key/005\""));
         Assert.That(store.Status.Warnings, Has.One.Contains("loom doctor").And.None.Contains("key/005"));
         Assert.That(await ReadAsync(store, 6), Is.EqualTo(Value(6)));
-        Assert.That((await BackUpAsync(cluster, 0)).LostValues, Is.EqualTo(1));
+        Assert.That((await BackUpAsync(cluster, 0)).LostValueCount, Is.EqualTo(1));
 
         await RetryAsync(async () => await store.Maintenance.CompactAsync(await store.PutAsync(Key(5), Value(0))));
         await Wait.UntilAsync(() => Enumerable.Range(0, 3).All(member => cluster[member].Status.Warnings.Count == 0));
-        Assert.That((await BackUpAsync(cluster, 0)).LostValues, Is.Zero);
+        Assert.That((await BackUpAsync(cluster, 0)).LostValueCount, Is.Zero);
     }
 
     /// <summary>The observer's own copy lets the compare into the log. Until a member has that copy, all appliers wait.</summary>

@@ -128,11 +128,11 @@ internal static class BackupCommands
         [
             Time(file),
             file.ClusterId?.ToString("x", CultureInfo.InvariantCulture) ?? "-",
-            file.Member ?? "-",
+            file.MemberName ?? "-",
             file.Revision?.ToString() ?? "-",
-            file.Keys?.ToString(CultureInfo.InvariantCulture) ?? "-",
-            file.Bytes.ToString(CultureInfo.InvariantCulture),
-            file.KeyId ?? "-",
+            file.KeyCount?.ToString(CultureInfo.InvariantCulture) ?? "-",
+            file.SizeBytes.ToString(CultureInfo.InvariantCulture),
+            file.EncryptionKeyId ?? "-",
             file.Path,
         ];
 
@@ -140,12 +140,12 @@ internal static class BackupCommands
         new(
             file.Path,
             Time(file),
-            file.Bytes,
-            file.KeyId,
-            file.Member,
+            file.SizeBytes,
+            file.EncryptionKeyId,
+            file.MemberName,
             file.ClusterId?.ToString("x", CultureInfo.InvariantCulture),
             file.Revision?.Number,
-            file.Keys
+            file.KeyCount
         );
 
     private static string Time(LoomBackupFile file) =>

@@ -8,12 +8,12 @@ internal readonly struct BackupOutput(LoomBackupReport report) : IJsonOutput
     public string File => report.Path;
     public long Revision => report.Revision.Number;
     public long CompactRevision => report.CompactRevision.Number;
-    public long Keys => report.Keys;
-    public long Records => report.Records;
-    public long LostValues => report.LostValues;
-    public long Bytes => report.Bytes;
+    public long Keys => report.KeyCount;
+    public long Records => report.RecordCount;
+    public long LostValues => report.LostValueCount;
+    public long Bytes => report.SizeBytes;
     public string Hash => report.Hash;
-    public string? KeyId => report.KeyId;
+    public string? KeyId => report.EncryptionKeyId;
     public long Index => report.Index;
     public long Term => report.Term;
     public string ClusterId => $"{report.ClusterId:x}";
@@ -40,13 +40,13 @@ internal readonly struct RestoreOutput(LoomRestoreReport report, bool dry) : IJs
     public string File => report.Backup.Path;
     public string Hash => report.Backup.Hash;
     public string DataDir => report.DataDirectory;
-    public string Name => report.Name;
+    public string Name => report.MemberName;
     public long BackupRevision => report.Backup.Revision.Number;
     public long Revision => report.Revision.Number;
     public long CompactRevision => report.CompactRevision.Number;
     public long Epoch => report.Epoch;
-    public long Keys => report.Backup.Keys;
-    public long Records => report.Records;
+    public long Keys => report.Backup.KeyCount;
+    public long Records => report.RecordCount;
     public IEnumerable<string> Members => report.Members.Members.Select(member => member.Name);
     public IEnumerable<string> Settings => report.Settings.Select(one => $"{one.Name}={one.Value}");
 }

@@ -13,10 +13,10 @@ internal static class BackupText
             new BackupOutput(report),
             ("backup", report.Path),
             ("revision", $"{report.Revision}, {Compaction(report.CompactRevision.Number)}"),
-            ("keys", $"{report.Keys}, {report.Records} records"),
-            ("bytes", $"{report.Bytes}"),
+            ("keys", $"{report.KeyCount}, {report.RecordCount} records"),
+            ("bytes", $"{report.SizeBytes}"),
             ("hash", report.Hash),
-            ("key id", report.KeyId),
+            ("key id", report.EncryptionKeyId),
             ("source", $"{member} of cluster {report.ClusterId:x}, entry {report.Index} of term {report.Term}")
         );
     }
@@ -24,13 +24,13 @@ internal static class BackupText
     /// <summary>Gives the exit code. A script that reads only one field of the output must still hear of it.</summary>
     public static int WarnOfLostValues(LoomBackupReport report, CommandSession session)
     {
-        if (report.LostValues == 0)
+        if (report.LostValueCount == 0)
         {
             return ExitCode.Ok;
         }
 
         session.Note(
-            $"warning: {report.LostValues} keys of this backup have no value, because no member had a good copy. Keep an older backup"
+            $"warning: {report.LostValueCount} keys of this backup have no value, because no member had a good copy. Keep an older backup"
         );
         return ExitCode.Warning;
     }

@@ -160,7 +160,7 @@ internal sealed class RecoverCommand
 
     private static void Advise(CommandSession session, LoomRestoreReport made, string same)
     {
-        foreach (Member other in made.Members.Members.Where(one => one.Name != made.Name))
+        foreach (Member other in made.Members.Members.Where(one => one.Name != made.MemberName))
         {
             session.Note(
                 $"note: for {other.Name}, copy {made.Backup.Path} to its machine, and run there: loom backup restore {Path.GetFileName(made.Backup.Path)} --data-dir NEW --name {other.Name}{same}"
@@ -168,7 +168,7 @@ internal sealed class RecoverCommand
         }
 
         session.Note(
-            $"note: start {made.Name} as before, but with --data-dir {made.DataDirectory}. Keep all members of the old cluster stopped, and make no second cluster of their directories"
+            $"note: start {made.MemberName} as before, but with --data-dir {made.DataDirectory}. Keep all members of the old cluster stopped, and make no second cluster of their directories"
         );
     }
 }

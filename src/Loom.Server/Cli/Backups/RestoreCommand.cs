@@ -65,7 +65,7 @@ internal static class RestoreCommand
             );
             session.Progress.Clear();
             Write(session.Data, report with { Backup = report.Backup with { Path = path } }, dry);
-            if (report.HasOldToken && report.Members.Members.Any(one => one.PeerUrls.Count > 0))
+            if (report.ReusesClusterToken && report.Members.Members.Any(one => one.PeerUrls.Count > 0))
             {
                 session.Note(
                     "warning: the new cluster has the token of the old one. While old members run, an emptied member may join them, or refuse to join. Keep them stopped, or restore with a new --initial-cluster-token"
@@ -132,13 +132,13 @@ internal static class RestoreCommand
             ("directory", report.DataDirectory),
             (
                 "member",
-                $"{report.Name} of {string.Join(", ", report.Members.Members.Select(m => m.Name).Order(StringComparer.Ordinal))}"
+                $"{report.MemberName} of {string.Join(", ", report.Members.Members.Select(m => m.Name).Order(StringComparer.Ordinal))}"
             ),
             (
                 "revision",
                 $"{report.Revision}, {BackupText.Compaction(report.CompactRevision.Number)}, epoch {report.Epoch}"
             ),
-            ("keys", $"{report.Backup.Keys}, {report.Records} records"),
+            ("keys", $"{report.Backup.KeyCount}, {report.RecordCount} records"),
             ("settings", report.SettingsText)
         );
 }

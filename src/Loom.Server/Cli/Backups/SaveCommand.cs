@@ -42,7 +42,7 @@ internal static class SaveCommand
     /// <summary>A script that saves the backups of an emptied cluster must not go on as if all were well.</summary>
     private static int ExitOf(LoomBackupReport report, CommandSession session)
     {
-        if (report.Keys > 0)
+        if (report.KeyCount > 0)
         {
             return BackupText.WarnOfLostValues(report, session);
         }
@@ -73,7 +73,7 @@ internal static class SaveCommand
             );
         }
 
-        session.Note($"note: wrote revision {report.Revision} with {report.Keys} keys, hash {report.Hash}");
+        session.Note($"note: wrote revision {report.Revision} with {report.KeyCount} keys, hash {report.Hash}");
         return report;
     }
 }

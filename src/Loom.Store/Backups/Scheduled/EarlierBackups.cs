@@ -36,7 +36,7 @@ internal static class EarlierBackups
 
         // Another member has passed this check. A backup that was saved by hand has not.
         if (
-            !all.Exists(file => file.ClusterId == cluster && file.Member is not null)
+            !all.Exists(file => file.ClusterId == cluster && file.MemberName is not null)
             && Choice(storage, [.. all.Where(file => file.ClusterId != cluster)], options) is { } choice
         )
         {
@@ -92,7 +92,7 @@ internal static class EarlierBackups
             ? ""
             : $"Give that command this member's key (LoomOptions.BackupKeyFile): --backup-key-file {options.BackupKeyFile}. ";
         string ids = string.Join(',', others.Select(file => file.ClusterId).Distinct().Order().Select(id => $"{id:x}"));
-        return $"{storage.Location} holds backups of the cluster {newest.ClusterId:x}. The newest has {newest.Keys} keys. "
+        return $"{storage.Location} holds backups of the cluster {newest.ClusterId:x}. The newest has {newest.KeyCount} keys. "
             + (BackupListing.Doubt(others, newest) is { } doubt ? $"{doubt}. " : "")
             + $"To restore it (LoomOptions.RestoreFrom), start each voter with --restore-from {Argument(newest)} and without data. "
             + "An observer that still runs may have newer data: restore what loom backup save FILE --endpoints OBSERVER gives instead. "

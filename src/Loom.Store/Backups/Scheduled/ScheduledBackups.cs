@@ -203,7 +203,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         long clock = time.GetTimestamp();
         LoomBackupReport report = await new BackupAttempt(replica, own).RunAsync(began, stop).ConfigureAwait(false);
         Volatile.Write(ref lastSuccess, began.ToUnixTimeSeconds());
-        BackupName taken = own.NameOf(began, report.Revision.Number, report.Keys);
+        BackupName taken = own.NameOf(began, report.Revision.Number, report.KeyCount);
         newest = taken;
         Log(report, time.GetElapsedTime(clock));
         return taken;
@@ -211,7 +211,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
 
     private void Log(LoomBackupReport report, TimeSpan took)
     {
-        if (report.Keys == 0)
+        if (report.KeyCount == 0)
         {
             log.LogWarning(
                 BackupEvents.BackupEmpty,
@@ -226,8 +226,8 @@ internal sealed class ScheduledBackups : IAsyncDisposable
             "The backup {Path} has passed its test restore: revision {Revision}, {Keys} keys, {Bytes} bytes, {Seconds:0.0} s, hash {Hash}.",
             report.Path,
             report.Revision.Number,
-            report.Keys,
-            report.Bytes,
+            report.KeyCount,
+            report.SizeBytes,
             took.TotalSeconds,
             report.Hash
         );
