@@ -1,33 +1,46 @@
+using System.Collections.Concurrent;
 using System.Net;
+using System.Runtime.CompilerServices;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Loom.Store.Model;
 
 namespace Loom.S3;
 
 /// <summary>
-/// Backups as objects below a prefix of an S3-compatible bucket, for <see cref="LoomOptions.BackupStorage"/> and
-/// <see cref="LoomBackup"/>. An upload holds 16 MiB in memory. A backup has at most 156 GiB. Thread-safe.
+/// Keeps backups as objects below a prefix of an S3-compatible bucket. Assign an instance to
+/// <see cref="LoomOptions.BackupStorage"/> for scheduled backups, or pass it to the methods of <see cref="LoomBackup"/>.
 /// </summary>
+/// <remarks>An upload holds 16 MiB in memory, and a backup can have at most 156 GiB. This class is thread-safe.</remarks>
+/// <example>
+/// <code>
+/// options.BackupSchedule = "6h";
+/// options.BackupStorage = new LoomS3Storage("s3://backups/prod");
+/// </code>
+/// </example>
 public sealed class LoomS3Storage : LoomBackupStorage
 {
     private readonly S3Connection connection;
     private readonly string prefix;
 
-    /// <summary>Checks the URL, and calls no server. The bucket must exist when the first backup is due.</summary>
+    // The temporary objects that this instance has written and not yet deleted. Reads and the copy ask for exactly these
+    // bytes, so that an untested object of another process never gets the final name.
+    private readonly ConcurrentDictionary<string, WrittenObject> written = new(StringComparer.Ordinal);
+
+    /// <summary>Creates a storage for a bucket and a prefix, without calling the server. The bucket must exist when the first backup is due.</summary>
     /// <param name="url">
     /// <c>s3://BUCKET/PREFIX</c>, with optional parameters: <c>?endpoint=https://HOST:PORT&amp;region=NAME</c>.
     /// <c>path-style</c> is true by default if there is an endpoint. <c>timeout</c> limits each request, 2m by default.
     /// </param>
     /// <param name="client">
     /// A client of the application, which stays its owner. It has its own endpoint, region and credentials.
-    /// Null: the AWS SDK finds the credentials in the environment, a profile, a web identity, or the machine's role.
+    /// If it is null, the AWS SDK finds the credentials in the environment, a profile, a web identity, or the machine's role.
     /// </param>
     /// <exception cref="FormatException">The URL has another form, or holds credentials. The message does not quote it.</exception>
     public LoomS3Storage(string url, IAmazonS3? client = null)
         : this(S3Url.Parse(url ?? throw new ArgumentNullException(nameof(url))), client) { }
 
     private LoomS3Storage(S3Url url, IAmazonS3? client)
+        : base((url with { Key = PrefixOf(url) }).ToString())
     {
         if (client is not null && (url.Endpoint ?? url.Region ?? (object?)url.PathStyle) is not null)
         {
@@ -35,11 +48,11 @@ public sealed class LoomS3Storage : LoomBackupStorage
         }
 
         connection = new S3Connection(url, client);
-        prefix = url.Key.Length == 0 || url.Key.EndsWith('/') ? url.Key : url.Key + "/";
-    }
+        prefix = PrefixOf(url);
 
-    /// <inheritdoc/>
-    public override string Location => PathOf("");
+        // Each request has the timeout of the URL, and one call here may need thousands of requests.
+        Timeout = System.Threading.Timeout.InfiniteTimeSpan;
+    }
 
     private string Bucket => connection.Url.Bucket;
 
@@ -52,13 +65,11 @@ public sealed class LoomS3Storage : LoomBackupStorage
         return (new LoomS3Storage(url with { Key = url.Key[..name] }, null), url.Key[name..]);
     }
 
-    internal string KeyOf(string name) => prefix + name;
-
-    internal override string PathOf(string name) => (connection.Url with { Key = KeyOf(name) }).ToString();
-
-    internal override List<StoredFile> List(CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    public override async IAsyncEnumerable<LoomBackupStorageEntry> ListAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
-        List<StoredFile> files = [];
         ListObjectsV2Request request = new()
         {
             BucketName = Bucket,
@@ -67,110 +78,133 @@ public sealed class LoomS3Storage : LoomBackupStorage
         };
         while (true)
         {
-            ListObjectsV2Response page = connection.Call(
-                "list the objects",
-                (s3, token) => s3.ListObjectsV2Async(request, token),
-                cancellationToken
-            );
-            files.AddRange(
-                from one in page.S3Objects ?? []
+            ListObjectsV2Response page = await connection
+                .CallAsync("list the objects", (s3, token) => s3.ListObjectsV2Async(request, token), cancellationToken)
+                .ConfigureAwait(false);
+            foreach (S3Object one in page.S3Objects ?? [])
+            {
                 // An archived object cannot be read. The rule that has moved it also decides on its end.
-                where
+                if (
                     IsInside(one.Key)
                     && one.StorageClass != S3StorageClass.Glacier
                     && one.StorageClass != S3StorageClass.DeepArchive
-                select new StoredFile(
-                    one.Key[prefix.Length..],
-                    one.Size ?? 0,
-                    (one.LastModified ?? DateTime.UnixEpoch).ToUniversalTime()
                 )
-            );
+                {
+                    yield return new LoomBackupStorageEntry
+                    {
+                        Name = one.Key[prefix.Length..],
+                        SizeBytes = one.Size ?? 0,
+                        LastModified = (one.LastModified ?? DateTime.UnixEpoch).ToUniversalTime(),
+                    };
+                }
+            }
+
             if (page.IsTruncated != true)
             {
-                return files;
+                yield break;
             }
 
             request.ContinuationToken = Advanced(request.ContinuationToken, page.NextContinuationToken);
         }
     }
 
-    internal override List<string> ListParts(CancellationToken cancellationToken) =>
-        [
-            .. List(cancellationToken)
-                .Select(file => file.Name)
-                .Where(IsPart)
-                .Concat(Uploads(cancellationToken).Select(upload => upload.Key[prefix.Length..]))
-                .Select(name => IsPart(name) ? name[..^BackupPart.Suffix.Length] : name)
-                .Distinct(StringComparer.Ordinal),
-        ];
+    /// <inheritdoc/>
+    public override async IAsyncEnumerable<string> ListUnfinishedUploadsAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        foreach (MultipartUpload upload in await GetUploadsAsync(cancellationToken).ConfigureAwait(false))
+        {
+            yield return TemporaryNameOf(upload);
+        }
+    }
 
-    internal override long LengthOf(string name, CancellationToken cancellationToken) =>
-        Head(name, cancellationToken).ContentLength;
+    /// <inheritdoc/>
+    public override async Task<long> GetSizeAsync(string name, CancellationToken cancellationToken) =>
+        (await HeadAsync(name, cancellationToken).ConfigureAwait(false)).ContentLength;
 
-    internal GetObjectMetadataResponse Head(string name, CancellationToken cancellationToken) =>
-        connection.Call(
-            $"look at {KeyOf(name)}",
-            (s3, token) => s3.GetObjectMetadataAsync(Bucket, KeyOf(name), token),
-            cancellationToken
-        );
+    /// <inheritdoc/>
+    public override Task<Stream> OpenReadAsync(string name, CancellationToken cancellationToken) =>
+        DownloadAsync(name, range: null, cancellationToken);
 
-    internal override Stream OpenRead(string name, int? limit, CancellationToken cancellationToken) =>
-        new S3Download(
-            connection,
-            new GetObjectRequest
-            {
-                BucketName = Bucket,
-                Key = KeyOf(name),
-                ByteRange = limit is int bytes ? new ByteRange(0, bytes - 1) : null,
-            },
-            cancellationToken
-        );
+    /// <inheritdoc/>
+    public override Task<Stream> OpenHeaderAsync(string name, int length, CancellationToken cancellationToken) =>
+        DownloadAsync(name, new ByteRange(0, length - 1), cancellationToken);
 
-    internal override BackupPart BeginPart(
+    /// <inheritdoc/>
+    public override async Task WriteAsync(string name, Stream content, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(content);
+        await AbortUploadsAsync(name, cancellationToken).ConfigureAwait(false);
+        S3Upload upload = await S3Upload.BeginAsync(connection, KeyOf(name), cancellationToken).ConfigureAwait(false);
+        string hash = await upload.SendAsync(content).ConfigureAwait(false);
+        string tag = await upload.CompleteAsync().ConfigureAwait(false);
+        written[name] = new WrittenObject(tag, hash);
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>S3 cannot rename, so the server copies the object. This instance must have written the temporary object.</remarks>
+    public override async Task PublishAsync(
+        string temporaryName,
         string name,
         bool overwrite,
-        long expectedBytes,
         CancellationToken cancellationToken
     )
     {
-        RequireFree(name, overwrite, cancellationToken);
-        AbortUploads(name, cancellationToken);
-        return new S3Part(this, connection, name, overwrite, cancellationToken);
+        string source = KeyOf(temporaryName);
+        if (!written.TryGetValue(temporaryName, out WrittenObject? tested))
+        {
+            throw new InvalidOperationException($"{source} was not written by this instance of LoomS3Storage.");
+        }
+
+        long length = await GetSizeAsync(temporaryName, cancellationToken).ConfigureAwait(false);
+        S3Upload copy = await S3Upload.BeginAsync(connection, KeyOf(name), cancellationToken).ConfigureAwait(false);
+        if (!await copy.TryCopyAsync(source, length).ConfigureAwait(false))
+        {
+            await copy.AbortAsync().ConfigureAwait(false);
+            copy = await RelayAsync(temporaryName, tested, name, cancellationToken).ConfigureAwait(false);
+        }
+
+        // A condition on the copy would be simpler, but SeaweedFS 4.18 refuses it for the object of a multipart upload.
+        GetObjectMetadataResponse current = await HeadAsync(temporaryName, cancellationToken).ConfigureAwait(false);
+        if (current.ETag.Trim('"') != tested.Tag.Trim('"'))
+        {
+            throw new S3Exception(
+                $"Another program has replaced {source} after its test. Save one backup of a name at a time."
+            );
+        }
+
+        if (!overwrite)
+        {
+            await RequireFreeAsync(name, cancellationToken).ConfigureAwait(false);
+        }
+
+        _ = await copy.CompleteAsync().ConfigureAwait(false);
     }
 
-    internal override void RemovePart(string name, CancellationToken cancellationToken)
+    /// <inheritdoc/>
+    /// <remarks>For a temporary name, it also aborts the multipart uploads that writing or publishing it has left.</remarks>
+    public override async Task DeleteAsync(string name, CancellationToken cancellationToken)
     {
-        AbortUploads(name, cancellationToken);
-        Delete(name + BackupPart.Suffix, cancellationToken);
+        ArgumentNullException.ThrowIfNull(name);
+        _ = written.TryRemove(name, out _);
+        if (IsTemporary(name))
+        {
+            await AbortUploadsAsync(name, cancellationToken).ConfigureAwait(false);
+        }
+
+        _ = await connection
+            .CallAsync(
+                $"delete {KeyOf(name)}",
+                (s3, token) => s3.DeleteObjectAsync(Bucket, KeyOf(name), token),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
     }
 
-    internal override void Delete(string name, CancellationToken cancellationToken) =>
-        connection.Call(
-            $"delete {KeyOf(name)}",
-            (s3, token) => s3.DeleteObjectAsync(Bucket, KeyOf(name), token),
-            cancellationToken
-        );
+    private static string PrefixOf(S3Url url) => url.Key.Length == 0 || url.Key.EndsWith('/') ? url.Key : url.Key + "/";
 
-    internal void RequireFree(string name, bool overwrite, CancellationToken cancellationToken)
-    {
-        if (overwrite)
-        {
-            return;
-        }
-
-        try
-        {
-            _ = LengthOf(name, cancellationToken);
-        }
-        catch (FileNotFoundException)
-        {
-            return;
-        }
-
-        throw NodeErrors.TargetExists(PathOf(name));
-    }
-
-    private static bool IsPart(string name) => name.EndsWith(BackupPart.Suffix, StringComparison.Ordinal);
+    private static bool IsTemporary(string name) => name.EndsWith(TemporarySuffix, StringComparison.Ordinal);
 
     private static string Advanced(string? before, string? next) =>
         string.IsNullOrEmpty(next) || next == before
@@ -201,28 +235,96 @@ public sealed class LoomS3Storage : LoomBackupStorage
         && key.StartsWith(prefix, StringComparison.Ordinal)
         && key.IndexOf('/', prefix.Length) < 0;
 
-    private void AbortUploads(string name, CancellationToken cancellationToken)
+    private string KeyOf(string name) => prefix + name;
+
+    /// <summary>Saving NAME has two uploads, that of NAME.part and that of the copy. Both belong to NAME.part.</summary>
+    private string TemporaryNameOf(MultipartUpload upload)
     {
-        foreach (MultipartUpload upload in Uploads(cancellationToken))
+        string name = upload.Key[prefix.Length..];
+        return IsTemporary(name) ? name : name + TemporarySuffix;
+    }
+
+    private Task<GetObjectMetadataResponse> HeadAsync(string name, CancellationToken cancellationToken) =>
+        connection.CallAsync(
+            $"look at {KeyOf(name)}",
+            (s3, token) => s3.GetObjectMetadataAsync(Bucket, KeyOf(name), token),
+            cancellationToken
+        );
+
+    private Task<Stream> DownloadAsync(string name, ByteRange? range, CancellationToken cancellationToken)
+    {
+        GetObjectRequest request = new()
         {
-            if (upload.Key == KeyOf(name) || upload.Key == KeyOf(name + BackupPart.Suffix))
+            BucketName = Bucket,
+            Key = KeyOf(name),
+            ByteRange = range,
+            EtagToMatch = written.GetValueOrDefault(name)?.Tag,
+        };
+        return S3Download.OpenAsync(connection, request, cancellationToken);
+    }
+
+    /// <summary>For a server that cannot copy, such as rclone: the tested object goes through this process once more.</summary>
+    /// <returns>The upload of <paramref name="name"/>, which is not completed yet.</returns>
+    private async Task<S3Upload> RelayAsync(
+        string temporaryName,
+        WrittenObject tested,
+        string name,
+        CancellationToken cancellationToken
+    )
+    {
+        S3Upload upload = await S3Upload.BeginAsync(connection, KeyOf(name), cancellationToken).ConfigureAwait(false);
+        Stream content = await OpenReadAsync(temporaryName, cancellationToken).ConfigureAwait(false);
+        await using (content.ConfigureAwait(false))
+        {
+            string hash = await upload.SendAsync(content).ConfigureAwait(false);
+            return hash == tested.Hash
+                ? upload
+                : throw new S3Exception(
+                    $"{KeyOf(temporaryName)} has changed after its test. Check the server and the network."
+                );
+        }
+    }
+
+    /// <summary>Loom has checked the name before the copy, but a copy can take minutes.</summary>
+    private async Task RequireFreeAsync(string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            _ = await HeadAsync(name, cancellationToken).ConfigureAwait(false);
+        }
+        catch (FileNotFoundException)
+        {
+            return;
+        }
+
+        throw new LoomException(
+            LoomErrorCode.TargetExists,
+            $"{connection.Url with { Key = KeyOf(name) }} exists already. Nothing was changed. Choose another name, or move it away."
+        );
+    }
+
+    private async Task AbortUploadsAsync(string temporaryName, CancellationToken cancellationToken)
+    {
+        foreach (MultipartUpload upload in await GetUploadsAsync(cancellationToken).ConfigureAwait(false))
+        {
+            if (TemporaryNameOf(upload) == temporaryName)
             {
-                S3Upload.Abort(connection, upload.Key, upload.UploadId, cancellationToken);
+                await S3Upload
+                    .AbortAsync(connection, upload.Key, upload.UploadId, cancellationToken)
+                    .ConfigureAwait(false);
             }
         }
     }
 
-    private List<MultipartUpload> Uploads(CancellationToken cancellationToken)
+    private async Task<List<MultipartUpload>> GetUploadsAsync(CancellationToken cancellationToken)
     {
         List<MultipartUpload> uploads = [];
         ListMultipartUploadsRequest request = new() { BucketName = Bucket, Prefix = prefix };
         while (true)
         {
-            ListMultipartUploadsResponse page = connection.Call(
-                "list the uploads",
-                (s3, token) => ListUploadsAsync(s3, request, token),
-                cancellationToken
-            );
+            ListMultipartUploadsResponse page = await connection
+                .CallAsync("list the uploads", (s3, token) => ListUploadsAsync(s3, request, token), cancellationToken)
+                .ConfigureAwait(false);
             uploads.AddRange((page.MultipartUploads ?? []).Where(upload => IsInside(upload.Key)));
             if (page.IsTruncated != true)
             {
@@ -233,4 +335,8 @@ public sealed class LoomS3Storage : LoomBackupStorage
             request.KeyMarker = page.NextKeyMarker;
         }
     }
+
+    /// <param name="Tag">The ETag that the server gave the object.</param>
+    /// <param name="Hash">The SHA-256 of the bytes that were sent.</param>
+    private sealed record WrittenObject(string Tag, string Hash);
 }

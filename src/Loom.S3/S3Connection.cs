@@ -7,7 +7,6 @@ using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.SecurityToken;
-using Loom.Platform;
 
 namespace Loom.S3;
 
@@ -15,23 +14,29 @@ namespace Loom.S3;
 internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
 {
     // The SDK may ask the network for a region and for credentials. That must not delay or fail the start of a member.
-    private readonly Lazy<IAmazonS3> client = new(() => given ?? Connect(url), LazyThreadSafetyMode.PublicationOnly);
+    private readonly Lazy<IAmazonS3> client = new(() => Connect(url), LazyThreadSafetyMode.PublicationOnly);
 
     public S3Url Url => url;
 
-    /// <summary>Blocks until the call has ended, or has run into the timeout.</summary>
+    /// <summary>Sends one request, and fails if it does not end within the timeout.</summary>
     /// <param name="what">Completes "The storage could not …".</param>
     /// <param name="call">The request.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    public T Call<T>(string what, Func<IAmazonS3, CancellationToken, Task<T>> call, CancellationToken cancellationToken)
+    public async Task<T> CallAsync<T>(
+        string what,
+        Func<IAmazonS3, CancellationToken, Task<T>> call,
+        CancellationToken cancellationToken
+    )
     {
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(url.Timeout);
         CancellationToken token = limit.Token;
         try
         {
+            IAmazonS3 s3 = given ?? await GetOwnClientAsync(token).ConfigureAwait(false);
+
             // The SDK takes no token while it looks for credentials, so the wait has its own.
-            return Task.Run(() => call(client.Value, token), token).WaitAsync(token).GetAwaiter().GetResult();
+            return await Task.Run(() => call(s3, token), token).WaitAsync(token).ConfigureAwait(false);
         }
         catch (Exception exception)
         {
@@ -39,12 +44,25 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
             string failed = $"The storage could not {what}";
             throw token.IsCancellationRequested
                 ? new S3Exception(
-                    $"{failed} within the timeout of {GoDuration.Write(url.Timeout)}. Check the server and the network, or raise timeout= in the URL.",
+                    $"{failed} within the timeout of {url.TimeoutText}. Check the server and the network, or raise timeout= in the URL.",
                     new TimeoutException()
                 )
                 : Explain(failed, exception);
         }
     }
+
+    /// <summary>The SDK's constructor may block on the network and has no asynchronous form, so it gets its own thread.</summary>
+    private Task<IAmazonS3> GetOwnClientAsync(CancellationToken cancellationToken) =>
+        client.IsValueCreated
+            ? Task.FromResult(client.Value)
+            : Task
+                .Factory.StartNew(
+                    () => client.Value,
+                    cancellationToken,
+                    TaskCreationOptions.LongRunning,
+                    TaskScheduler.Default
+                )
+                .WaitAsync(cancellationToken);
 
     // Roles and web identities need the token service. The SDK finds it by reflection, so a native program must keep it.
     [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceClient))]

@@ -4,27 +4,17 @@ using Amazon.S3.Model;
 
 namespace Loom.S3;
 
-/// <summary>One multipart upload. Its object appears whole when it is completed, and not at all before.</summary>
-internal sealed class S3Upload
+/// <summary>
+/// One multipart upload. Its object appears whole when it is completed, and not at all before. An upload that fails is
+/// aborted when Loom deletes the temporary file (<see cref="LoomS3Storage.DeleteAsync"/>).
+/// </summary>
+internal sealed class S3Upload(S3Connection connection, string key, string id, CancellationToken cancellationToken)
 {
     // S3 allows 10,000 pieces, and some servers need them of one size. So an object has at most 156 GiB.
-    public const int PieceBytes = 16 << 20;
+    private const int PieceBytes = 16 << 20;
     private const int MaxPieces = 10_000;
 
-    private readonly S3Connection connection;
-    private readonly string key;
-    private readonly string id;
-    private readonly CancellationToken cancellationToken;
     private readonly List<PartETag> pieces = [];
-
-    /// <summary>Begins it on the server.</summary>
-    public S3Upload(S3Connection connection, string key, CancellationToken cancellationToken)
-    {
-        (this.connection, this.key, this.cancellationToken) = (connection, key, cancellationToken);
-        id = connection
-            .Call($"begin {key}", (s3, token) => s3.InitiateMultipartUploadAsync(Bucket, key, token), cancellationToken)
-            .UploadId;
-    }
 
     private string Bucket => connection.Url.Bucket;
 
@@ -35,8 +25,116 @@ internal sealed class S3Upload
                 "A backup in a bucket has at most 156 GiB, and this one is larger. Write it to a folder."
             );
 
+    /// <summary>Begins an upload on the server. The token cancels its later requests too.</summary>
+    public static async Task<S3Upload> BeginAsync(
+        S3Connection connection,
+        string key,
+        CancellationToken cancellationToken
+    )
+    {
+        InitiateMultipartUploadResponse response = await connection
+            .CallAsync(
+                $"begin {key}",
+                (s3, token) => s3.InitiateMultipartUploadAsync(connection.Url.Bucket, key, token),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return new S3Upload(connection, key, response.UploadId, cancellationToken);
+    }
+
+    public static Task AbortAsync(
+        S3Connection connection,
+        string key,
+        string id,
+        CancellationToken cancellationToken
+    ) =>
+        connection.CallAsync(
+            $"abort the upload of {key}",
+            (s3, token) => s3.AbortMultipartUploadAsync(connection.Url.Bucket, key, id, token),
+            cancellationToken
+        );
+
+    public Task AbortAsync() => AbortAsync(connection, key, id, cancellationToken);
+
+    /// <summary>Sends all of a stream, with one piece in memory.</summary>
+    /// <returns>The SHA-256 of what was sent, in hexadecimal digits.</returns>
+    public async Task<string> SendAsync(Stream content)
+    {
+        using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        byte[] piece = new byte[PieceBytes];
+        int count;
+        do
+        {
+            count = await content
+                .ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, cancellationToken)
+                .ConfigureAwait(false);
+
+            // An upload needs at least one piece, even if that is empty.
+            if (count > 0 || pieces.Count == 0)
+            {
+                hash.AppendData(piece, 0, count);
+                await SendPieceAsync(piece, count).ConfigureAwait(false);
+            }
+        } while (count == piece.Length);
+
+        return Convert.ToHexString(hash.GetHashAndReset());
+    }
+
+    /// <summary>Lets the server copy another object of this length, piece by piece.</summary>
+    /// <returns>False if the server cannot copy pieces.</returns>
+    public async Task<bool> TryCopyAsync(string source, long length)
+    {
+        for (long from = 0; from < length; from += PieceBytes)
+        {
+            CopyPartRequest request = new()
+            {
+                SourceBucket = Bucket,
+                SourceKey = source,
+                FirstByte = from,
+                LastByte = Math.Min(from + PieceBytes, length) - 1,
+                DestinationBucket = Bucket,
+                DestinationKey = key,
+                UploadId = id,
+                PartNumber = Next,
+            };
+            CopyPartResponse response = await connection
+                .CallAsync($"copy {source}", (s3, token) => s3.CopyPartAsync(request, token), cancellationToken)
+                .ConfigureAwait(false);
+
+            // Such a server takes the request for an empty piece, and responds without the result of a copy.
+            if (string.IsNullOrEmpty(response.ETag))
+            {
+                return false;
+            }
+
+            Add(response.ETag);
+        }
+
+        return true;
+    }
+
+    /// <summary>Makes the object appear, and returns its ETag.</summary>
+    public async Task<string> CompleteAsync()
+    {
+        CompleteMultipartUploadRequest request = new()
+        {
+            BucketName = Bucket,
+            Key = key,
+            UploadId = id,
+            PartETags = pieces,
+        };
+        CompleteMultipartUploadResponse response = await connection
+            .CallAsync(
+                $"complete {key}",
+                (s3, token) => s3.CompleteMultipartUploadAsync(request, token),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return response.ETag;
+    }
+
     [SuppressMessage("Security", "CA5351", Justification = "Object Lock needs this checksum. It protects no secret.")]
-    public void Send(byte[] bytes, int count)
+    private async Task SendPieceAsync(byte[] bytes, int count)
     {
         UploadPartRequest request = new()
         {
@@ -50,60 +148,11 @@ internal sealed class S3Upload
             // Not every server knows the chunked signature.
             UseChunkEncoding = false,
         };
-        Add(connection.Call($"write {key}", (s3, token) => s3.UploadPartAsync(request, token), cancellationToken).ETag);
+        UploadPartResponse response = await connection
+            .CallAsync($"write {key}", (s3, token) => s3.UploadPartAsync(request, token), cancellationToken)
+            .ConfigureAwait(false);
+        Add(response.ETag);
     }
-
-    /// <summary>The server copies the next piece from another object. False: it knows no such copy, and nothing was added.</summary>
-    public bool TryCopy(string source, long from, long count)
-    {
-        CopyPartRequest request = new()
-        {
-            SourceBucket = Bucket,
-            SourceKey = source,
-            FirstByte = from,
-            LastByte = from + count - 1,
-            DestinationBucket = Bucket,
-            DestinationKey = key,
-            UploadId = id,
-            PartNumber = Next,
-        };
-
-        // Such a server takes the request for an empty piece, and responds without the result of a copy.
-        string? tag = connection
-            .Call($"copy {source}", (s3, token) => s3.CopyPartAsync(request, token), cancellationToken)
-            .ETag;
-        if (string.IsNullOrEmpty(tag))
-        {
-            return false;
-        }
-
-        Add(tag);
-        return true;
-    }
-
-    /// <summary>Returns the tag of the object.</summary>
-    public string Complete()
-    {
-        CompleteMultipartUploadRequest request = new()
-        {
-            BucketName = Bucket,
-            Key = key,
-            UploadId = id,
-            PartETags = pieces,
-        };
-        return connection
-            .Call($"complete {key}", (s3, token) => s3.CompleteMultipartUploadAsync(request, token), cancellationToken)
-            .ETag;
-    }
-
-    public void Abort(CancellationToken limit) => Abort(connection, key, id, limit);
-
-    public static void Abort(S3Connection connection, string key, string id, CancellationToken cancellationToken) =>
-        connection.Call(
-            $"abort the upload of {key}",
-            (s3, token) => s3.AbortMultipartUploadAsync(connection.Url.Bucket, key, id, token),
-            cancellationToken
-        );
 
     private void Add(string tag) => pieces.Add(new PartETag(Next, tag));
 }

@@ -1,5 +1,5 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
-using Loom.Platform;
 
 namespace Loom.S3;
 
@@ -23,6 +23,9 @@ internal sealed partial record S3Url(string Bucket, string Key, string Query)
 
     /// <summary>For one request with its retries, and for each read of a download.</summary>
     public TimeSpan Timeout { get; private init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>The timeout as the URL writes it, for errors.</summary>
+    public string TimeoutText { get; private init; } = "2m";
 
     /// <exception cref="FormatException">It is no such URL.</exception>
     public static S3Url Parse(string text)
@@ -50,14 +53,39 @@ internal sealed partial record S3Url(string Bucket, string Key, string Query)
             ["endpoint", var value] => url with { Endpoint = EndpointOf(Uri.UnescapeDataString(value)) },
             ["region", var value] when RegionName().IsMatch(value) => url with { Region = value },
             ["path-style", var value] when bool.TryParse(value, out bool isOn) => url with { PathStyle = isOn },
-            ["timeout", var value] when GoDuration.Parse(value) is { TotalSeconds: >= 1 } timeout => url with
+            ["timeout", var value] when DurationOf(value) is { } timeout => url with
             {
                 Timeout = timeout,
+                TimeoutText = value,
             },
             _ => throw new FormatException(
                 $"The URL takes only these parameters: endpoint=URL, region=NAME, path-style=true or false, and timeout=DURATION of at least 1s. {Credentials}"
             ),
         };
+
+    /// <summary>Reads a duration such as 90s or 1m30s. Returns null for other text, and for less than 1 s or more than a timer takes.</summary>
+    private static TimeSpan? DurationOf(string text)
+    {
+        GroupCollection parts = Duration().Match(text).Groups;
+        double milliseconds = 0;
+        foreach ((Capture number, Capture unit) in parts["number"].Captures.Zip(parts["unit"].Captures))
+        {
+            int factor = unit.Value switch
+            {
+                "ms" => 1,
+                "s" => 1000,
+                "m" => 60_000,
+                "h" => 3_600_000,
+                _ => 86_400_000,
+            };
+            milliseconds += double.Parse(number.Value, CultureInfo.InvariantCulture) * factor;
+        }
+
+        return milliseconds is >= 1000 and <= int.MaxValue ? TimeSpan.FromMilliseconds(milliseconds) : null;
+    }
+
+    [GeneratedRegex(@"^((?<number>[0-9]+(\.[0-9]+)?)(?<unit>ms|s|m|h|d))+\z")]
+    private static partial Regex Duration();
 
     private static string EndpointOf(string text) =>
         text.Contains('@', StringComparison.Ordinal) ? throw new FormatException(Credentials)

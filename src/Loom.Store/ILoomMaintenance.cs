@@ -39,10 +39,18 @@ public interface ILoomMaintenance
     ValueTask<Alarm?> DisarmAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Begins a backup of this replica: everything that it has applied, at one revision, while it goes on. With
-    /// <see cref="ILoomStore.ReadBarrierAsync"/> before it, everything that was acknowledged until then is in it; without a quorum
-    /// a member still gives what it has. Two at a time (Overloaded). Copy the stream to its end, and verify what was
-    /// kept: <c>LoomBackup</c>.
+    /// Opens a backup of everything that this member has applied, at one revision, while the member keeps serving. Pass the
+    /// stream to <c>LoomBackup.SaveAsync</c>, which stores and verifies it.
     /// </summary>
+    /// <remarks>
+    /// It works without a quorum, so the backup may lack the newest writes. To include every acknowledged write, call
+    /// <see cref="ILoomStore.ReadBarrierAsync"/> first.
+    /// </remarks>
+    /// <param name="cancellationToken">Cancels the opening, and not the later reads.</param>
+    /// <returns>
+    /// A forward-only stream that produces the backup while it is read. Read it to its end within ten minutes and dispose of
+    /// it, because it keeps compaction from freeing history.
+    /// </returns>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.Overloaded"/> if two backups of this member are open already.</exception>
     ValueTask<Stream> OpenBackupAsync(CancellationToken cancellationToken = default);
 }

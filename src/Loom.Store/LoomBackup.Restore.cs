@@ -15,72 +15,97 @@ public static partial class LoomBackup
     private const long MaxRevision = 1L << 62;
 
     /// <summary>
-    /// Makes of a backup the data directory of a member of a new cluster. Every member is restored from the same file,
-    /// with the same bump and the same <see cref="LoomOptions.InitialCluster"/> and token; then they are opened with
-    /// the same options, and form the cluster. Its epoch is one higher than the backup's; sessions and alarms of the
-    /// old cluster are dropped, and leases go on with the time that they had left. The settings of the cluster are the
-    /// backup's, unless the options of all voters give another value than the default.
+    /// Creates the data directory of one member of a new cluster from a backup file, after verifying the whole file.
+    /// Open the member afterwards with the same <paramref name="member"/> options.
     /// </summary>
-    /// <param name="path">The backup; it is verified whole first. If it is encrypted, then
-    /// <see cref="LoomOptions.BackupKeyFile"/> must name its key file. With a key file it must be encrypted.</param>
-    /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
-    /// anything, except what an unfinished restore has left, or a member that never got into a cluster.</param>
-    /// <param name="revisionBump">
-    /// By how much the revision is raised; the history before it counts as compacted. Clients of the old cluster may
-    /// have seen revisions above the backup's: they must not meet the same numbers with other content.
-    /// Zero keeps revision and history. Use it only if no client has seen such a revision. It makes a copy: no observer
-    /// or client of the old cluster follows it.
+    /// <remarks>
+    /// Restore every member from the same file, with the same revision bump, <see cref="LoomOptions.InitialCluster"/> and
+    /// cluster token. The new cluster's epoch is one higher than the backup's. Sessions and alarms of the old cluster are
+    /// dropped, and leases continue with the time that they had left. The cluster's settings are those of the backup,
+    /// unless the options of all voters agree on another value than the default.
+    /// </remarks>
+    /// <param name="path">The path of the backup file.</param>
+    /// <param name="member">
+    /// The options with which the member will be opened. Its <see cref="LoomOptions.DataDirectory"/> must be missing or empty,
+    /// or hold only what an unfinished restore or a member that never joined a cluster has left. Set
+    /// <see cref="LoomOptions.BackupKeyFile"/> if, and only if, the backup is encrypted.
     /// </param>
-    /// <param name="dryRun">Only verifies, and says what it would do.</param>
-    /// <param name="cancellationToken">Ends it; what was made is removed.</param>
-    /// <exception cref="LoomException">TargetExists: the directory holds something. CannotOpen: the options contradict
-    /// themselves, the key file does not fit, or a newer version made the backup. Corruption: it is damaged.</exception>
-    /// <exception cref="IOException">The backup cannot be read, or the directory cannot be written. What was made is
-    /// removed; what of it cannot be is refused at an open.</exception>
-    public static LoomRestoreReport Restore(
+    /// <param name="options">The revision bump, a dry run, and progress reports. Null uses the defaults.</param>
+    /// <param name="cancellationToken">Cancels the restore, and removes what was written.</param>
+    /// <returns>What was restored, and the revision at which the new cluster starts.</returns>
+    /// <exception cref="LoomException">
+    /// <see cref="LoomErrorCode.TargetExists"/> if the data directory is in use. <see cref="LoomErrorCode.Corruption"/> if the
+    /// backup is damaged. <see cref="LoomErrorCode.CannotOpen"/> if the member's options contradict each other, the key file
+    /// does not fit, or a newer version of Loom made the backup.
+    /// </exception>
+    /// <exception cref="IOException">
+    /// The backup cannot be read, or the directory cannot be written. What was written is removed; if that fails too, the
+    /// directory is refused when it is opened.
+    /// </exception>
+    /// <example>
+    /// <code>
+    /// LoomOptions member = new() { DataDirectory = "restored" };
+    /// await LoomBackup.RestoreAsync("monday.backup", member);
+    /// await using LoomStore store = await LoomStore.OpenAsync(member);
+    /// </code>
+    /// </example>
+    public static Task<LoomRestoreReport> RestoreAsync(
         string path,
-        LoomOptions options,
-        long revisionBump = DefaultRevisionBump,
-        bool dryRun = false,
+        LoomOptions member,
+        LoomRestoreOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => Restore(path, options, revisionBump, dryRun, null, cancellationToken);
+    ) => RestoreAsync(BackupFolder.Anywhere, path, member, options, cancellationToken);
 
-    /// <summary>As the other overload, and reports how far it has come.</summary>
-    /// <param name="path">The backup.</param>
-    /// <param name="options">As the member will be opened with.</param>
-    /// <param name="revisionBump">By how much the revision is raised.</param>
-    /// <param name="dryRun">Only verifies, and says what it would do.</param>
-    /// <param name="progress">Hears the share of the work that is done, from 0 to 1, on the calling thread. The first
-    /// half verifies the backup, and the second half writes the directory. Null: no reports.</param>
-    /// <param name="cancellationToken">Ends it; what was made is removed.</param>
-    /// <exception cref="LoomException">As the other overload.</exception>
-    /// <exception cref="IOException">As the other overload.</exception>
-    public static LoomRestoreReport Restore(
-        string path,
-        LoomOptions options,
-        long revisionBump,
-        bool dryRun,
-        IProgress<double>? progress,
-        CancellationToken cancellationToken
-    ) => Restore(BackupFolder.Anywhere, path, options, revisionBump, dryRun, progress, cancellationToken);
-
-    /// <summary>Restores a backup that lies in a storage, under this name. It reads the backup twice, and keeps no copy of it.</summary>
-    /// <exception cref="LoomException">As the overload with a path.</exception>
-    /// <exception cref="IOException">As the overload with a path.</exception>
-    public static LoomRestoreReport Restore(
+    /// <summary>
+    /// Creates the data directory of one member of a new cluster from a backup in a storage. It downloads the backup twice,
+    /// first to verify it, and keeps no copy. Open the member afterwards with the same <paramref name="member"/> options.
+    /// </summary>
+    /// <remarks>The rules of <see cref="RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/> apply.</remarks>
+    /// <param name="storage">The storage that has the backup.</param>
+    /// <param name="name">The backup's name in the storage (<see cref="LoomBackupFile.Name"/>).</param>
+    /// <param name="member">
+    /// The options with which the member will be opened. Its <see cref="LoomOptions.DataDirectory"/> must be missing or empty,
+    /// or hold only what an unfinished restore or a member that never joined a cluster has left. Set
+    /// <see cref="LoomOptions.BackupKeyFile"/> if, and only if, the backup is encrypted.
+    /// </param>
+    /// <param name="options">The revision bump, a dry run, and progress reports. Null uses the defaults.</param>
+    /// <param name="cancellationToken">Cancels the restore, and removes what was written.</param>
+    /// <returns>What was restored, and the revision at which the new cluster starts.</returns>
+    /// <exception cref="LoomException">
+    /// <see cref="LoomErrorCode.TargetExists"/> if the data directory is in use. <see cref="LoomErrorCode.Corruption"/> if the
+    /// backup is damaged. <see cref="LoomErrorCode.CannotOpen"/> if the member's options contradict each other, the key file
+    /// does not fit, or a newer version of Loom made the backup.
+    /// </exception>
+    /// <exception cref="IOException">
+    /// The backup cannot be read, or the directory cannot be written. What was written is removed; if that fails too, the
+    /// directory is refused when it is opened.
+    /// </exception>
+    public static Task<LoomRestoreReport> RestoreAsync(
         LoomBackupStorage storage,
         string name,
-        LoomOptions options,
-        long revisionBump = DefaultRevisionBump,
-        bool dryRun = false,
-        IProgress<double>? progress = null,
+        LoomOptions member,
+        LoomRestoreOptions? options = null,
         CancellationToken cancellationToken = default
     )
     {
-        ArgumentNullException.ThrowIfNull(storage);
-        ArgumentNullException.ThrowIfNull(options);
-        BackupSource source = storage.SourceOf(name, cancellationToken);
-        LoomOptions copy = options.Copy();
+        ArgumentNullException.ThrowIfNull(member);
+        BackupSource source = Locate(storage, name);
+        LoomOptions copy = member.Copy();
+
+        // The first steps look at the local disk, which must not happen on the caller's thread.
+        return Task.Run(
+            () => RunRestoreAsync(source, copy, options ?? new LoomRestoreOptions(), cancellationToken),
+            cancellationToken
+        );
+    }
+
+    private static async Task<LoomRestoreReport> RunRestoreAsync(
+        BackupSource source,
+        LoomOptions copy,
+        LoomRestoreOptions options,
+        CancellationToken cancellationToken
+    )
+    {
         try
         {
             Configuration list = RaftRestoration.Check(copy.ToRaft());
@@ -89,27 +114,31 @@ public static partial class LoomBackup
                 throw NodeErrors.TargetExists(copy.DataDirectory);
             }
 
-            double work = Math.Max(1, source.Length()) * (dryRun ? 1.0 : 2.0);
-            void Report(long bytes) => progress?.Report(Math.Min(1, bytes / work));
+            long size = await source.Storage.GetSizeAsync(source.Name, cancellationToken).ConfigureAwait(false);
+            double work = Math.Max(1, size) * (options.DryRun ? 1.0 : 2.0);
+            void Report(long bytes) => options.Progress?.Report(Math.Min(1, bytes / work));
             LoomBackupKeys? keys = BackupSettings.Keys(copy);
-            InspectedBackup backup = BackupFile.Inspect(source, keys, Report, cancellationToken);
-            StateHeader header = Raise(backup, revisionBump);
+            InspectedBackup backup = await BackupFile
+                .InspectAsync(source, keys, Report, cancellationToken)
+                .ConfigureAwait(false);
+            StateHeader header = Raise(backup, options.RevisionBump);
             string[] settings = SharedSetting.Kept(backup.Report.Configuration, list, copy);
             list = RaftRestoration.Check(copy.ToRaft(), settings);
-            if (!dryRun)
+            if (!options.DryRun)
             {
                 RaftRestoration.RemoveUnused(copy.DataDirectory, []);
-                Make(
-                    source,
-                    keys,
-                    copy,
-                    backup,
-                    header,
-                    revisionBump,
-                    settings,
-                    bytes => Report(backup.Report.SizeBytes + bytes),
-                    cancellationToken
-                );
+                await MakeAsync(
+                        source,
+                        keys,
+                        copy,
+                        backup,
+                        header,
+                        options.RevisionBump,
+                        settings,
+                        bytes => Report(backup.Report.SizeBytes + bytes),
+                        cancellationToken
+                    )
+                    .ConfigureAwait(false);
             }
 
             return new LoomRestoreReport
@@ -157,7 +186,7 @@ public static partial class LoomBackup
             };
     }
 
-    private static void Make(
+    private static async Task MakeAsync(
         BackupSource source,
         LoomBackupKeys? keys,
         LoomOptions options,
@@ -194,7 +223,9 @@ public static partial class LoomBackup
                 installation.DropHistory();
             }
 
-            BackupFile.Install(source, keys, backup, installation, read, cancellationToken);
+            await BackupFile
+                .InstallAsync(source, keys, backup, installation, read, cancellationToken)
+                .ConfigureAwait(false);
         }
 
         restoration.Complete();

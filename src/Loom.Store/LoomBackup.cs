@@ -1,155 +1,96 @@
 using Loom.Store.Backups;
 using Loom.Store.Model;
+using Loom.Store.Snapshots;
 
 namespace Loom.Administration;
 
-/// <summary>Backups as files: written so that what has the name is whole and on the disk, and verified.</summary>
+/// <summary>
+/// Saves, lists, checks and restores backups. A backup is one file with the whole state of a cluster at one revision.
+/// Each operation takes either a local path, or a <see cref="LoomBackupStorage"/> and a name in it. For backups on a
+/// schedule, set <see cref="LoomOptions.BackupSchedule"/> instead.
+/// </summary>
 public static partial class LoomBackup
 {
     /// <summary>
-    /// How far a restore raises the revision unless told otherwise: more than a cluster writes in the time since its
-    /// last backup; etcd's documentation names the same number.
+    /// The number that a restore adds to the revision by default: one billion. That is more than a cluster writes between
+    /// two backups, so the restored cluster repeats no revision that a client has seen.
     /// </summary>
     public const long DefaultRevisionBump = 1_000_000_000;
 
-    /// <summary>Reads a backup to its end and checks every byte and every record of it. Nothing is changed.</summary>
-    /// <exception cref="LoomException">Corruption: it is damaged; names the offset. CannotOpen: a newer version made
-    /// it, or it is encrypted.</exception>
-    /// <exception cref="IOException">It cannot be read.</exception>
-    public static LoomBackupReport Verify(string path, CancellationToken cancellationToken = default) =>
-        Verify(path, keys: null, cancellationToken);
-
-    /// <summary>Decrypts a backup in memory, and checks every byte and every record of it. Nothing is changed.</summary>
-    /// <param name="path">The backup.</param>
-    /// <param name="keys">One of them must have encrypted the backup. Null: the backup must not be encrypted.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="LoomException">Corruption: it is damaged, or was changed; names the offset. CannotOpen: the keys
-    /// do not fit, or a newer version made it.</exception>
-    /// <exception cref="IOException">It cannot be read.</exception>
-    public static LoomBackupReport Verify(
-        string path,
-        LoomBackupKeys? keys,
-        CancellationToken cancellationToken = default
-    ) => Verify(BackupFolder.Anywhere.SourceOf(path, cancellationToken), keys, cancellationToken);
-
     /// <summary>
-    /// Verifies a backup, and rebuilds its state as a restore does: every record, the key index and the leases. Then it
-    /// compares keys and content hash with what the backup names. It writes nothing, and needs the memory of one key
-    /// index. Every scheduled backup is rebuilt like this before it gets its name. A backup without any key fails the test
-    /// with <see cref="LoomErrorCode.EmptyBackup"/>.
+    /// Saves a backup as a file. It writes and flushes PATH.part, reads that back and verifies it, and only then renames it.
+    /// So a failed save leaves no new file, and an existing file as it was.
     /// </summary>
-    /// <inheritdoc cref="Verify(string, LoomBackupKeys, CancellationToken)"/>
-    public static LoomBackupReport TestRestore(
-        string path,
-        LoomBackupKeys? keys = null,
-        CancellationToken cancellationToken = default
-    ) => TestRestore(BackupFolder.Anywhere, path, keys, cancellationToken);
-
-    /// <summary>Tests a backup that lies in a storage. It reads the backup twice, and writes no file.</summary>
-    /// <param name="storage">Where it lies.</param>
-    /// <param name="name">Its <see cref="LoomBackupFile.Name"/>.</param>
-    /// <param name="keys">One of them must have encrypted the backup. Null: the backup must not be encrypted.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="LoomException">As the overload with a path.</exception>
-    /// <exception cref="IOException">It cannot be read.</exception>
-    public static LoomBackupReport TestRestore(
-        LoomBackupStorage storage,
-        string name,
-        LoomBackupKeys? keys = null,
-        CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentNullException.ThrowIfNull(storage);
-        LoomBackupReport report = BackupRehearsal.Run(
-            storage.SourceOf(name, cancellationToken),
-            keys,
-            cancellationToken
-        );
-        return report.KeyCount > 0 ? report : throw NodeErrors.EmptyBackup(report);
-    }
-
-    /// <summary>
-    /// The backups in a folder, oldest first: scheduled ones of all members, and other files that begin as a backup does.
-    /// It reads only the start of each file, and needs no key.
-    /// </summary>
-    /// <exception cref="IOException">The folder, or a scheduled backup in it, cannot be read.</exception>
-    public static IReadOnlyList<LoomBackupFile> List(string directory) => List(new BackupFolder(directory));
-
-    /// <summary>The backups in a storage, as the overload with a folder lists them.</summary>
-    /// <exception cref="IOException">The storage, or a scheduled backup in it, cannot be read.</exception>
-    public static IReadOnlyList<LoomBackupFile> List(
-        LoomBackupStorage storage,
-        CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentNullException.ThrowIfNull(storage);
-        return BackupListing.Of(storage, keys: null, cancellationToken);
-    }
-
-    /// <summary>
-    /// Writes a backup (<see cref="ILoomMaintenance.OpenBackupAsync"/>, or what came of one) to PATH.part, flushes it, reads
-    /// it back whole and verifies it, and only then gives it its name, durably.
-    /// If anything fails there is no new file of that name, and an old one is still there. Otherwise the error says so.
-    /// </summary>
-    /// <exception cref="LoomException">TargetExists: there is such a file, and it may not be replaced. Corruption: what
-    /// arrived is no whole backup.</exception>
-    /// <exception cref="IOException">The source broke off, or the file cannot be written.</exception>
+    /// <param name="source">The backup, usually from <see cref="ILoomMaintenance.OpenBackupAsync"/>. It is read to its end, and stays open.</param>
+    /// <param name="path">The path of the new file. Its folder must exist.</param>
+    /// <param name="options">Whether to encrypt, and whether to replace an existing file. By default, neither is done.</param>
+    /// <param name="cancellationToken">Cancels the save, and removes what was written.</param>
+    /// <returns>What the saved backup contains, and its hash.</returns>
+    /// <exception cref="LoomException">
+    /// <see cref="LoomErrorCode.TargetExists"/> if the name is taken and may not be replaced.
+    /// <see cref="LoomErrorCode.Corruption"/> if what was stored is not a whole backup.
+    /// </exception>
+    /// <exception cref="IOException">The source broke off, or the backup cannot be written or read back.</exception>
+    /// <example>
+    /// <code>
+    /// await using Stream backup = await store.Maintenance.OpenBackupAsync();
+    /// LoomBackupReport report = await LoomBackup.SaveAsync(backup, "monday.backup");
+    /// Console.WriteLine($"Saved {report.KeyCount} keys at revision {report.Revision}.");
+    /// </code>
+    /// </example>
     public static Task<LoomBackupReport> SaveAsync(
         Stream source,
         string path,
-        bool overwrite = false,
+        LoomBackupSaveOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => SaveAsync(source, path, keys: null, overwrite, cancellationToken);
+    ) => SaveAsync(source, BackupFolder.Anywhere, path, options, cancellationToken);
 
     /// <summary>
-    /// Saves a backup in the same steps, encrypted with the newest of <paramref name="keys"/>. Only encrypted bytes
-    /// reach the disk. Null keys: the backup is not encrypted.
+    /// Saves a backup in a storage. It uploads NAME.part, downloads and verifies that, publishes it, and checks the
+    /// published file. A failed save leaves no new file, and an existing file as it was, unless the error says otherwise.
     /// </summary>
-    /// <inheritdoc cref="SaveAsync(Stream, string, bool, CancellationToken)"/>
+    /// <param name="source">The backup, usually from <see cref="ILoomMaintenance.OpenBackupAsync"/>. It is read to its end, and stays open.</param>
+    /// <param name="storage">The storage that gets the backup.</param>
+    /// <param name="name">The name of the new backup, without a slash.</param>
+    /// <param name="options">Whether to encrypt, and whether to replace an existing file. By default, neither is done.</param>
+    /// <param name="cancellationToken">Cancels the save, and removes what was written.</param>
+    /// <returns>What the saved backup contains, and its hash.</returns>
+    /// <exception cref="LoomException">
+    /// <see cref="LoomErrorCode.TargetExists"/> if the name is taken and may not be replaced.
+    /// <see cref="LoomErrorCode.Corruption"/> if what was stored is not a whole backup.
+    /// </exception>
+    /// <exception cref="IOException">The source broke off, or the backup cannot be written or read back.</exception>
     public static Task<LoomBackupReport> SaveAsync(
-        Stream source,
-        string path,
-        LoomBackupKeys? keys,
-        bool overwrite = false,
-        CancellationToken cancellationToken = default
-    ) => SaveAsync(source, BackupFolder.Anywhere, path, keys, overwrite, cancellationToken);
-
-    /// <summary>Saves a backup in the same steps, under a name in a storage.</summary>
-    /// <inheritdoc cref="SaveAsync(Stream, string, bool, CancellationToken)"/>
-    public static async Task<LoomBackupReport> SaveAsync(
         Stream source,
         LoomBackupStorage storage,
         string name,
-        LoomBackupKeys? keys = null,
-        bool overwrite = false,
+        LoomBackupSaveOptions? options = null,
         CancellationToken cancellationToken = default
     )
     {
         ArgumentNullException.ThrowIfNull(source);
-        ArgumentNullException.ThrowIfNull(storage);
-        return await BackupFile
-            .WriteAsync(
-                storage,
-                name,
-                keys,
-                overwrite,
-                expectedBytes: 0,
-                target => source.CopyToAsync(target, BackupFile.BufferBytes, cancellationToken),
-                part => Verify(part, keys, cancellationToken),
-                cancellationToken
-            )
-            .ConfigureAwait(false);
+        BackupSource target = Locate(storage, name);
+        LoomBackupKeys? keys = options?.EncryptionKeys;
+        BackupSave save = new(target.Storage, name)
+        {
+            Keys = keys,
+            Overwrite = options?.Overwrite ?? false,
+            Fill = stream => source.CopyToAsync(stream, BackupFile.BufferBytes, cancellationToken),
+            Test = (part, hash) => VerifyWrittenAsync(part, keys, hash, cancellationToken),
+        };
+        return save.RunAsync(cancellationToken);
     }
 
     /// <summary>
-    /// Copies a backup to a stream, such as a pipe, and verifies it on the way. It holds one chunk in memory, and writes
-    /// no file. The report's path is "-". If it throws, the caller must discard what the destination has got.
+    /// Copies a backup to a stream, such as a pipe or an HTTP response, and verifies it on the way. It writes no file.
+    /// If it throws, discard what the destination has received.
     /// </summary>
-    /// <param name="source"><see cref="ILoomMaintenance.OpenBackupAsync"/>, or what came of one.</param>
-    /// <param name="destination">It is flushed and stays open. Making it durable is up to the caller.</param>
-    /// <param name="keys">The newest one encrypts. Null: the copy is not encrypted.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="LoomException">Corruption: what arrived is no whole backup.</exception>
+    /// <param name="source">The backup, usually from <see cref="ILoomMaintenance.OpenBackupAsync"/>. It is read to its end, and stays open.</param>
+    /// <param name="destination">Receives the backup. It is flushed and stays open; making it durable is up to the caller.</param>
+    /// <param name="keys">The keys of which the newest encrypts the copy, or null for a copy that is not encrypted.</param>
+    /// <param name="cancellationToken">Cancels the copy.</param>
+    /// <returns>What the backup contains. The report's path is "-".</returns>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.Corruption"/> if the source is not a whole backup.</exception>
     /// <exception cref="IOException">The source broke off, or the destination cannot be written.</exception>
     public static Task<LoomBackupReport> CopyAsync(
         Stream source,
@@ -161,18 +102,161 @@ public static partial class LoomBackup
         ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(destination);
 
-        // The copy waits for its source, which may be the network. So it has a thread of its own.
-        return Task.Factory.StartNew(
-            () => BackupCopy.Run(source, destination, keys, cancellationToken),
-            cancellationToken,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default
-        );
+        // With streams that never wait, all checksums would otherwise be computed on the caller's thread.
+        return Task.Run(() => BackupCopy.RunAsync(source, destination, keys, cancellationToken), cancellationToken);
     }
 
-    internal static LoomBackupReport Verify(
-        BackupSource source,
+    /// <summary>Lists the backups in a folder, oldest first. It reads only the start of each file, and verifies none.</summary>
+    /// <param name="directory">The path of the folder.</param>
+    /// <param name="keys">Optional. With them, the list also has cluster, revision and key count of encrypted backups that were saved by hand.</param>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    /// <returns>The scheduled backups of all members, and all other files that begin as a backup does.</returns>
+    /// <exception cref="IOException">The place, or a backup in it, cannot be read.</exception>
+    public static Task<IReadOnlyList<LoomBackupFile>> ListAsync(
+        string directory,
+        LoomBackupKeys? keys = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentException.ThrowIfNullOrEmpty(directory);
+        return ListAsync(new BackupFolder(directory), keys, cancellationToken);
+    }
+
+    /// <summary>Lists the backups in a storage, oldest first. It reads only the start of each file, and verifies none.</summary>
+    /// <param name="storage">The storage to list.</param>
+    /// <param name="keys">Optional. With them, the list also has cluster, revision and key count of encrypted backups that were saved by hand.</param>
+    /// <param name="cancellationToken">Cancels the listing.</param>
+    /// <returns>The scheduled backups of all members, and all other files that begin as a backup does.</returns>
+    /// <exception cref="IOException">The place, or a backup in it, cannot be read.</exception>
+    public static async Task<IReadOnlyList<LoomBackupFile>> ListAsync(
+        LoomBackupStorage storage,
+        LoomBackupKeys? keys = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(storage);
+        return await BackupListing.OfAsync(new GuardedStorage(storage), keys, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Reads a backup file once, and checks every checksum and every record in it. It writes nothing.</summary>
+    /// <param name="path">The path of the backup file.</param>
+    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not encrypted.</param>
+    /// <param name="cancellationToken">Cancels the reading.</param>
+    /// <returns>What the backup contains.</returns>
+    /// <exception cref="LoomException">
+    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed. <see cref="LoomErrorCode.CannotOpen"/>
+    /// if the keys do not fit, if keys are given for a backup that is not encrypted, or if a newer version of Loom made it.
+    /// </exception>
+    /// <exception cref="IOException">The backup cannot be read.</exception>
+    public static Task<LoomBackupReport> VerifyAsync(
+        string path,
+        LoomBackupKeys? keys = null,
+        CancellationToken cancellationToken = default
+    ) => VerifyAsync(BackupFolder.Anywhere, path, keys, cancellationToken);
+
+    /// <summary>Downloads a backup once, and checks every checksum and every record in it. It writes nothing.</summary>
+    /// <param name="storage">The storage that has the backup.</param>
+    /// <param name="name">The backup's name in the storage (<see cref="LoomBackupFile.Name"/>).</param>
+    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not encrypted.</param>
+    /// <param name="cancellationToken">Cancels the reading.</param>
+    /// <returns>What the backup contains.</returns>
+    /// <exception cref="LoomException">
+    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed. <see cref="LoomErrorCode.CannotOpen"/>
+    /// if the keys do not fit, if keys are given for a backup that is not encrypted, or if a newer version of Loom made it.
+    /// </exception>
+    /// <exception cref="IOException">The backup cannot be read.</exception>
+    public static async Task<LoomBackupReport> VerifyAsync(
+        LoomBackupStorage storage,
+        string name,
+        LoomBackupKeys? keys = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        InspectedBackup backup = await BackupFile
+            .InspectAsync(Locate(storage, name), keys, read: null, cancellationToken)
+            .ConfigureAwait(false);
+        return backup.Report;
+    }
+
+    /// <summary>
+    /// Verifies a backup file, and then restores it in memory to prove that a restore would work. It reads the file twice,
+    /// writes nothing, and needs the memory of one index of all keys. Every scheduled backup is tested like this.
+    /// </summary>
+    /// <param name="path">The path of the backup file.</param>
+    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not encrypted.</param>
+    /// <param name="cancellationToken">Cancels the reading.</param>
+    /// <returns>What the backup contains.</returns>
+    /// <exception cref="LoomException">
+    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed. <see cref="LoomErrorCode.CannotOpen"/>
+    /// if the keys do not fit, if keys are given for a backup that is not encrypted, or if a newer version of Loom made it.
+    /// <see cref="LoomErrorCode.EmptyBackup"/> if the backup is intact but contains no key.
+    /// </exception>
+    /// <exception cref="IOException">The backup cannot be read.</exception>
+    public static Task<LoomBackupReport> TestRestoreAsync(
+        string path,
+        LoomBackupKeys? keys = null,
+        CancellationToken cancellationToken = default
+    ) => TestRestoreAsync(BackupFolder.Anywhere, path, keys, cancellationToken);
+
+    /// <summary>
+    /// Verifies a backup in a storage, and then restores it in memory to prove that a restore would work. It downloads the
+    /// backup twice, writes nothing, and needs the memory of one index of all keys.
+    /// </summary>
+    /// <param name="storage">The storage that has the backup.</param>
+    /// <param name="name">The backup's name in the storage (<see cref="LoomBackupFile.Name"/>).</param>
+    /// <param name="keys">The keys of which one has encrypted the backup, or null for a backup that is not encrypted.</param>
+    /// <param name="cancellationToken">Cancels the reading.</param>
+    /// <returns>What the backup contains.</returns>
+    /// <exception cref="LoomException">
+    /// <see cref="LoomErrorCode.Corruption"/> if the backup is damaged or was changed. <see cref="LoomErrorCode.CannotOpen"/>
+    /// if the keys do not fit, if keys are given for a backup that is not encrypted, or if a newer version of Loom made it.
+    /// <see cref="LoomErrorCode.EmptyBackup"/> if the backup is intact but contains no key.
+    /// </exception>
+    /// <exception cref="IOException">The backup cannot be read.</exception>
+    public static async Task<LoomBackupReport> TestRestoreAsync(
+        LoomBackupStorage storage,
+        string name,
+        LoomBackupKeys? keys = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        LoomBackupReport report = await BackupRehearsal
+            .RunAsync(Locate(storage, name), keys, cancellationToken)
+            .ConfigureAwait(false);
+        return report.KeyCount > 0 ? report : throw NodeErrors.EmptyBackup(report);
+    }
+
+    private static BackupSource Locate(LoomBackupStorage storage, string name)
+    {
+        ArgumentNullException.ThrowIfNull(storage);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        if (storage is not BackupFolder && LoomBackupStorage.IsPath(name))
+        {
+            // The message does not quote the name: it may be a URL with a key.
+            throw new ArgumentException(
+                "The name of a backup in a storage contains no slash. Pass LoomBackupFile.Name, and not its Path.",
+                nameof(name)
+            );
+        }
+
+        return new GuardedStorage(storage).SourceOf(name);
+    }
+
+    /// <summary>A storage that does not replace a leftover file would return an intact backup, but an older one.</summary>
+    private static async Task<LoomBackupReport> VerifyWrittenAsync(
+        BackupSource part,
         LoomBackupKeys? keys,
+        string hash,
         CancellationToken cancellationToken
-    ) => BackupFile.Inspect(source, keys, read: null, cancellationToken).Report;
+    )
+    {
+        InspectedBackup backup = await BackupFile
+            .InspectAsync(part, keys, read: null, cancellationToken)
+            .ConfigureAwait(false);
+        return backup.Report.Hash == hash
+            ? backup.Report
+            : throw new IOException(
+                $"{part.Path} holds another backup than the one that was just written. Check the storage."
+            );
+    }
 }

@@ -2,35 +2,35 @@ using Loom.Raft;
 
 namespace Loom.Administration;
 
-/// <summary>What a restore did, or would do.</summary>
+/// <summary>Describes what a restore did or, in a dry run, would do.</summary>
 public sealed record LoomRestoreReport
 {
-    /// <summary>The backup.</summary>
+    /// <summary>The backup that was restored.</summary>
     public required LoomBackupReport Backup { get; init; }
 
-    /// <summary>Where the member's data is.</summary>
+    /// <summary>The data directory of the restored member.</summary>
     public required string DataDirectory { get; init; }
 
-    /// <summary>The member.</summary>
+    /// <summary>The name of the restored member.</summary>
     public required string MemberName { get; init; }
 
     /// <summary>The members of the new cluster, as listed.</summary>
     public required Configuration Members { get; init; }
 
-    /// <summary>Revision with which it begins.</summary>
+    /// <summary>The revision at which the new cluster starts: the backup's revision plus the revision bump.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>Its compacted revision, -1: never compacted.</summary>
+    /// <summary>The revision up to which the new cluster's history is compacted, or -1 if it is not.</summary>
     public required Revision CompactRevision { get; init; }
 
-    /// <summary>Its epoch.</summary>
+    /// <summary>The epoch of the new cluster, which is one higher than the backup's.</summary>
     public required long Epoch { get; init; }
 
-    /// <summary>Records in it.</summary>
+    /// <summary>The number of versions of keys that the new cluster stores. After a revision bump, that is one for each key.</summary>
     public required long RecordCount { get; init; }
 
     /// <summary>
-    /// The new cluster has the token of the backup's cluster. Then the old members must stay stopped: a member that is
+    /// Whether the new cluster has the same cluster token as the backup's cluster. If so, the old members must stay stopped: a member that is
     /// started with an empty directory cannot always tell the two clusters apart.
     /// </summary>
     public bool ReusesClusterToken { get; init; }

@@ -23,7 +23,8 @@ internal static class StartRestore
     {
         if (
             options.RestoreFrom.Length > 0
-            && await Task.Run(() => Restore(options, log, cancellationToken), cancellationToken).ConfigureAwait(false)
+            && await Task.Run(() => RestoreAsync(options, log, cancellationToken), cancellationToken)
+                .ConfigureAwait(false)
                 is { } refusal
         )
         {
@@ -32,12 +33,16 @@ internal static class StartRestore
         }
 
         return BackupSettings.HavePlace(options)
-            ? stop => Task.Run(() => EarlierBackups.Obstacle(options, stop), stop)
+            ? stop => Task.Run(() => EarlierBackups.ObstacleAsync(options, stop), stop)
             : null;
     }
 
     /// <summary>Returns why a directory without data was not restored, or null.</summary>
-    private static string? Restore(LoomOptions options, ILogger log, CancellationToken cancellationToken)
+    private static async Task<string?> RestoreAsync(
+        LoomOptions options,
+        ILogger log,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -53,20 +58,19 @@ internal static class StartRestore
             }
 
             (LoomBackupStorage storage, string name) = PlaceOf(options);
-            if (Overtaken(storage, name, options, cancellationToken) is { } refusal)
+            if (
+                await OvertakenAsync(new GuardedStorage(storage).SourceOf(name), options, cancellationToken)
+                    .ConfigureAwait(false) is
+                { } refusal
+            )
             {
                 log.LogWarning(BackupEvents.BackupNotRestored, "Nothing is restored: {Reason}.", refusal);
                 return refusal;
             }
 
+            LoomRestoreOptions restore = new() { RevisionBump = options.RestoreRevisionBump };
             Announce(
-                LoomBackup.Restore(
-                    storage,
-                    name,
-                    options,
-                    options.RestoreRevisionBump,
-                    cancellationToken: cancellationToken
-                ),
+                await LoomBackup.RestoreAsync(storage, name, options, restore, cancellationToken).ConfigureAwait(false),
                 log
             );
             return null;
@@ -88,39 +92,36 @@ internal static class StartRestore
 
     private static (LoomBackupStorage Storage, string Name) PlaceOf(LoomOptions options)
     {
-        if (!options.RestoreFrom.Contains("://", StringComparison.Ordinal))
+        // The location of an application's storage need not be a URL, so the storage is asked first.
+        string path = options.RestoreFrom.Split('?')[0];
+        string name = path[(path.LastIndexOf('/') + 1)..];
+        if (
+            (options.RestoreStorage ?? options.BackupStorage) is { } storage
+            && name.Length > 0
+            && storage.PathOf(name).Split('?')[0] == path
+        )
         {
-            return (BackupFolder.Anywhere, options.RestoreFrom);
+            return (storage, name);
         }
 
         // The error does not quote the URL: it may hold a key.
-        string url = options.RestoreFrom.Split('?')[0];
-        string name = url[(url.LastIndexOf('/') + 1)..];
-        return
-            (options.RestoreStorage ?? options.BackupStorage) is { } storage
-            && name.Length > 0
-            && storage.PathOf(name).Split('?')[0] == url
-            ? (storage, name)
-            : throw new IOException("Its URL names no object in the storage of the backups.");
+        return options.RestoreFrom.Contains("://", StringComparison.Ordinal)
+            ? throw new IOException("Its URL names no object in the storage of the backups.")
+            : (BackupFolder.Anywhere, options.RestoreFrom);
     }
 
     /// <summary>The option may have stayed in a unit file since an earlier restore. Then it names old data.</summary>
-    private static string? Overtaken(
-        LoomBackupStorage storage,
-        string name,
+    private static async Task<string?> OvertakenAsync(
+        BackupSource backup,
         LoomOptions options,
         CancellationToken cancellationToken
     )
     {
-        (ulong cluster, long revision, _) = BackupFile.ReadStart(
-            storage.SourceOf(name, cancellationToken),
-            BackupSettings.Keys(options)
-        );
-        List<LoomBackupFile> files =
-        [
-            .. BackupListing.Beside(storage, name, cancellationToken),
-            .. AtOwnPlace(options, cancellationToken),
-        ];
+        (ulong cluster, long revision, _) = await BackupFile
+            .ReadStartAsync(backup, BackupSettings.Keys(options), cancellationToken)
+            .ConfigureAwait(false);
+        List<LoomBackupFile> files = await BackupListing.BesideAsync(backup, cancellationToken).ConfigureAwait(false);
+        files.AddRange(await AtOwnPlaceAsync(options, cancellationToken).ConfigureAwait(false));
         return
             EarlierBackups.From((cluster, revision), revision + options.RestoreRevisionBump, files, options)
                 is { } later
@@ -131,12 +132,17 @@ internal static class StartRestore
     }
 
     /// <summary>The operator has named a backup. So a place that is lost, too, must not keep the cluster down.</summary>
-    private static List<LoomBackupFile> AtOwnPlace(LoomOptions options, CancellationToken cancellationToken)
+    private static async Task<List<LoomBackupFile>> AtOwnPlaceAsync(
+        LoomOptions options,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
             return BackupSettings.HavePlace(options)
-                ? BackupListing.Identified(BackupSettings.StorageOf(options), keys: null, cancellationToken)
+                ? await BackupListing
+                    .IdentifiedAsync(BackupSettings.StorageOf(options), keys: null, cancellationToken)
+                    .ConfigureAwait(false)
                 : [];
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

@@ -61,11 +61,11 @@ public sealed class ScheduledBackupTests
             Assert.That(Files($"loom-{alone.Name}-*"), Has.Length.EqualTo(2));
             Assert.That(
                 await MetricAsync(alone, LastSuccess),
-                Is.EqualTo(TimeOf(LoomBackup.List(Folder).Last(file => file.MemberName == alone.Name)))
+                Is.EqualTo(TimeOf((await LoomBackup.ListAsync(Folder)).Last(file => file.MemberName == alone.Name)))
             );
         }
 
-        string backup = LoomBackup.List(Folder).Last(file => file.MemberName == "south").Path;
+        string backup = (await LoomBackup.ListAsync(Folder)).Last(file => file.MemberName == "south").Path;
         await RunAsync("backup", "test", backup, "--backup-key-file", KeyFile);
         using ProcessCluster restored = Clusters.NewThree(Path.Combine(root, "new"));
         string[] restore = ["backup", "restore", backup, $"--backup-key-file={KeyFile}", "--bump-revision=0"];
@@ -102,7 +102,10 @@ public sealed class ScheduledBackupTests
             Has.All.EqualTo(-1)
         );
         Assert.That(Files("*.backup"), Is.Not.Empty);
-        Array.ForEach(Files("*.backup"), file => LoomBackup.TestRestore(file, LoomBackupKeys.Load(KeyFile)));
+        foreach (string file in Files("*.backup"))
+        {
+            await LoomBackup.TestRestoreAsync(file, LoomBackupKeys.Load(KeyFile));
+        }
 
         cluster.Start(node);
         await cluster.WaitUntilServingAsync();
@@ -140,7 +143,7 @@ public sealed class ScheduledBackupTests
         Assert.That(node.Tail(), Does.Contain("No space left"));
         Assert.That(Files("*.backup"), Is.EqualTo(before).And.Length.EqualTo(1));
         Assert.That(
-            LoomBackup.TestRestore(before[0], LoomBackupKeys.Load(KeyFile)).Revision.Number,
+            (await LoomBackup.TestRestoreAsync(before[0], LoomBackupKeys.Load(KeyFile))).Revision.Number,
             Is.LessThan(revision)
         );
 

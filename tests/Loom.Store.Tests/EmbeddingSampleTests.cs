@@ -191,6 +191,7 @@ internal sealed class EmbeddingSampleTests
         string mark = $"<!-- sample: {sample} -->\n```csharp\n";
         string page = Directory
             .GetFiles(Path.Combine(TestRun.Repository, "docs", "embed"), "*.md")
+            .Append(Path.Combine(TestRun.Repository, "docs", "operate", "backup.md"))
             .Select(File.ReadAllText)
             .Single(text => text.Contains(mark, StringComparison.Ordinal));
         string onPage = page.Split(mark)[1].Split("```")[0];

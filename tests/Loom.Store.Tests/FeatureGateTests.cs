@@ -65,7 +65,7 @@ internal sealed class FeatureGateTests
             await LoomBackup.SaveAsync(archive, backup);
         }
 
-        LoomBackup.Restore(backup, At("restored"));
+        await LoomBackup.RestoreAsync(backup, At("restored"));
         await using (LoomStore restored = await LoomStore.OpenAsync(At("restored")))
         {
             Assert.That(restored.Status.Configuration.FeatureLevel, Is.EqualTo(FeatureLevel.First));

@@ -75,7 +75,7 @@ internal sealed class LargeValueTests
         await CloseAsync(stores);
 
         LoomOptions one = new() { Name = "new", DataDirectory = Path.Combine(root, "new") };
-        LoomBackup.Restore(backup, one);
+        await LoomBackup.RestoreAsync(backup, one);
         await using LoomStore restored = await LoomStore.OpenAsync(one);
         await RequireAsync([restored], default);
     }

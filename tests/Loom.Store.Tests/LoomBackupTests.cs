@@ -29,7 +29,7 @@ internal sealed class LoomBackupTests
         LoomBackupReport saved = await LoomBackup.SaveAsync(new MemoryStream(archive), file);
         Assert.That(saved.Path, Is.EqualTo(file));
         Assert.That(await File.ReadAllBytesAsync(file), Is.EqualTo(archive));
-        LoomBackupReport again = LoomBackup.Verify(file);
+        LoomBackupReport again = await LoomBackup.VerifyAsync(file);
         Assert.That(again, Is.EqualTo(saved with { Configuration = again.Configuration }));
         Assert.That(Names(), Is.EqualTo((string[])["backup"]));
         if (!OperatingSystem.IsWindows())
@@ -79,8 +79,12 @@ internal sealed class LoomBackupTests
         )!;
         Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.TargetExists));
         Assert.That(await File.ReadAllTextAsync(file), Is.EqualTo("precious"));
-        await LoomBackup.SaveAsync(new MemoryStream(await ArchiveAsync()), file, overwrite: true);
-        Assert.That(LoomBackup.Verify(file).Revision.Number, Is.EqualTo(2));
+        await LoomBackup.SaveAsync(
+            new MemoryStream(await ArchiveAsync()),
+            file,
+            new LoomBackupSaveOptions { Overwrite = true }
+        );
+        Assert.That((await LoomBackup.VerifyAsync(file)).Revision.Number, Is.EqualTo(2));
         Assert.That(Names(), Is.EqualTo((string[])["backup"]));
     }
 
@@ -90,7 +94,7 @@ internal sealed class LoomBackupTests
         byte[] archive = await ArchiveAsync();
         await LoomBackup.SaveAsync(new MemoryStream(archive), file);
         await Assert.ThrowsAsync<IOException>(() =>
-            LoomBackup.SaveAsync(new Breaking(archive[..600]), file, overwrite: true)
+            LoomBackup.SaveAsync(new Breaking(archive[..600]), file, new LoomBackupSaveOptions { Overwrite = true })
         );
         Assert.That(Names(), Is.EqualTo((string[])["backup"]));
         Assert.That(await File.ReadAllBytesAsync(file), Is.EqualTo(archive));
@@ -146,7 +150,7 @@ internal sealed class LoomBackupTests
             Assert.That(report.Revision, Is.EqualTo(backup.Revision));
             HashResult there = await store.Maintenance.HashAsync(backup.Revision);
             Assert.That(
-                RestoredState.HashOf(name, there.HashRevision.Number),
+                await RestoredState.HashOfAsync(name, there.HashRevision.Number),
                 Is.EqualTo(there.Hash),
                 $"round {round}"
             );

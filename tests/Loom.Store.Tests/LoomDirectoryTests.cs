@@ -62,7 +62,7 @@ internal sealed class LoomDirectoryTests
             await LoomBackup.SaveAsync(archive, file);
         }
 
-        LoomBackup.Restore(file, new LoomOptions { DataDirectory = Path.Combine(root, "restored") });
+        await LoomBackup.RestoreAsync(file, new LoomOptions { DataDirectory = Path.Combine(root, "restored") });
         Assert.That(Modes(Path.Combine(root, "restored")), Is.All.EndsWith("UserExecute, UserWrite, UserRead"));
 
         const UnixFileMode chosen =

@@ -36,7 +36,11 @@ internal sealed class LoomRestoreTests
             await BackUpAsync(old);
         }
 
-        LoomRestoreReport report = LoomBackup.Restore(file, One("new"), revisionBump: 0);
+        LoomRestoreReport report = await LoomBackup.RestoreAsync(
+            file,
+            One("new"),
+            new LoomRestoreOptions { RevisionBump = 0 }
+        );
         Assert.That(
             LoomDirectory.Verify(One("new").DataDirectory),
             Has.Property("WouldStart").True.And.Property("Damage").Empty
@@ -71,7 +75,7 @@ internal sealed class LoomRestoreTests
             hash = await old.Maintenance.HashAsync();
         }
 
-        LoomRestoreReport report = LoomBackup.Restore(file, One("new"));
+        LoomRestoreReport report = await LoomBackup.RestoreAsync(file, One("new"));
         Assert.That(report.Revision.Number, Is.EqualTo(hash.Revision.Number + 1_000_000_000));
         await using LoomStore restored = await OpenAsync(One("new"));
         Assert.That(restored.Status.Revision, Is.EqualTo(report.Revision));
@@ -112,7 +116,7 @@ internal sealed class LoomRestoreTests
             await BackUpAsync(old);
         }
 
-        LoomBackup.Restore(file, One("new"), revisionBump: 100);
+        await LoomBackup.RestoreAsync(file, One("new"), new LoomRestoreOptions { RevisionBump = 100 });
         for (int life = 0; life < 3; life++)
         {
             await using LoomStore restored = await OpenAsync(One("new"));
@@ -132,8 +136,8 @@ internal sealed class LoomRestoreTests
             before = string.Join(' ', Pairs(restored).Select(Text));
         }
 
-        Assert.That(LoomBackup.Verify(file).Epoch, Is.EqualTo(1));
-        LoomBackup.Restore(file, One("third"), revisionBump: 0);
+        Assert.That((await LoomBackup.VerifyAsync(file)).Epoch, Is.EqualTo(1));
+        await LoomBackup.RestoreAsync(file, One("third"), new LoomRestoreOptions { RevisionBump = 0 });
         await using LoomStore third = await OpenAsync(One("third"));
         Assert.That(third.Status.Epoch, Is.EqualTo(2));
         Assert.That(string.Join(' ', Pairs(third).Select(Text)), Is.EqualTo(before));
@@ -150,7 +154,7 @@ internal sealed class LoomRestoreTests
             await BackUpAsync(old);
         }
 
-        LoomBackup.Restore(file, One("new"));
+        await LoomBackup.RestoreAsync(file, One("new"));
         await using LoomStore restored = await OpenAsync(One("new"));
         Assert.That(restored.Status.Alarms, Is.Empty);
         await restored.PutAsync("a"u8.ToArray(), "2"u8.ToArray());
@@ -160,14 +164,18 @@ internal sealed class LoomRestoreTests
     public async Task A_dry_run_says_what_it_would_do_and_does_nothing()
     {
         await BackedUpAsync();
-        LoomRestoreReport report = LoomBackup.Restore(file, One("new"), dryRun: true);
+        LoomRestoreReport report = await LoomBackup.RestoreAsync(
+            file,
+            One("new"),
+            new LoomRestoreOptions { DryRun = true }
+        );
         Assert.That(
             report,
             Has.Property("Revision")
                 .EqualTo(new Revision(1_000_000_002))
                 .And.Property("Epoch")
                 .EqualTo(1)
-                .And.Property("Records")
+                .And.Property("RecordCount")
                 .EqualTo(1)
         );
         Assert.That(Directory.Exists(One("new").DataDirectory), Is.False);
@@ -182,8 +190,10 @@ internal sealed class LoomRestoreTests
         await File.WriteAllTextAsync(Path.Combine(data, "precious"), "x");
         foreach (bool dryRun in (bool[])[true, false])
         {
-            LoomException refusal = Assert.Throws<LoomException>(() =>
-                LoomBackup.Restore(file, One("new"), dryRun: dryRun)
+            LoomException refusal = (
+                await Assert.ThrowsAsync<LoomException>(() =>
+                    LoomBackup.RestoreAsync(file, One("new"), new LoomRestoreOptions { DryRun = dryRun })
+                )
             )!;
             Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.TargetExists));
         }
@@ -198,7 +208,9 @@ internal sealed class LoomRestoreTests
         byte[] bytes = await File.ReadAllBytesAsync(file);
         bytes[300] ^= 1;
         await File.WriteAllBytesAsync(file, bytes);
-        LoomException refusal = Assert.Throws<LoomException>(() => LoomBackup.Restore(file, One("new")))!;
+        LoomException refusal = (
+            await Assert.ThrowsAsync<LoomException>(() => LoomBackup.RestoreAsync(file, One("new")))
+        )!;
         Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.Corruption));
         Assert.That(refusal.Message, Does.Contain(file).And.Contain("is damaged at offset"));
         Assert.That(Directory.Exists(One("new").DataDirectory), Is.False);
@@ -210,7 +222,11 @@ internal sealed class LoomRestoreTests
     {
         await BackedUpAsync();
         Assert.That(
-            Assert.Throws<LoomException>(() => LoomBackup.Restore(file, One("new"), bump))!.Code,
+            (
+                await Assert.ThrowsAsync<LoomException>(() =>
+                    LoomBackup.RestoreAsync(file, One("new"), new LoomRestoreOptions { RevisionBump = bump })
+                )
+            )!.Code,
             Is.EqualTo(LoomErrorCode.InvalidRequest)
         );
     }
@@ -221,7 +237,7 @@ internal sealed class LoomRestoreTests
         await BackedUpAsync();
         LoomOptions as1 = One("new");
         as1.Name = "m1";
-        LoomBackup.Restore(file, as1);
+        await LoomBackup.RestoreAsync(file, as1);
         LoomOptions other = One("new");
         other.Name = "m2";
         Assert.That(

@@ -1,35 +1,37 @@
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Model;
 using Loom.Store.Snapshots;
 
 namespace Loom.Store.Backups;
 
 /// <summary>Writes to a target what is read through it, so that one pass copies and verifies a backup.</summary>
-internal sealed class BackupCopy(Stream source, Stream target, CancellationToken cancellationToken) : ForwardOnlyStream
+internal sealed class BackupCopy(Stream source, Stream target) : AsyncForwardStream
 {
     private const string Name = "-";
 
     public override bool CanRead => true;
 
-    /// <summary>Blocks its thread until the copy is whole.</summary>
-    public static LoomBackupReport Run(
+    public static async Task<LoomBackupReport> RunAsync(
         Stream source,
         Stream destination,
         LoomBackupKeys? keys,
         CancellationToken cancellationToken
     )
     {
-        using EncryptingStream? encrypting = keys?.Newest is var (id, key)
-            ? new EncryptingStream(destination, key, SegmentCipher.NewHead(id))
-            : null;
+        using EncryptingStream? encrypting = EncryptingStream.Create(destination, keys);
         try
         {
-            using BackupCopy copy = new(source, encrypting ?? destination, cancellationToken);
-            LoomBackupReport report = BackupInspection.Run(Name, copy, cancellationToken).Report;
-            encrypting?.Complete();
-            destination.Flush();
-            return report with { EncryptionKeyId = keys?.Ids[^1] };
+            using BackupCopy copy = new(source, encrypting ?? destination);
+            InspectedBackup backup = await BackupInspection
+                .RunAsync(Name, copy, read: null, cancellationToken)
+                .ConfigureAwait(false);
+            if (encrypting is not null)
+            {
+                await encrypting.CompleteAsync(cancellationToken).ConfigureAwait(false);
+            }
+
+            await destination.FlushAsync(cancellationToken).ConfigureAwait(false);
+            return backup.Report with { EncryptionKeyId = keys?.Ids[^1] };
         }
         catch (RaftException exception)
         {
@@ -37,15 +39,10 @@ internal sealed class BackupCopy(Stream source, Stream target, CancellationToken
         }
     }
 
-    // The reader of archives is synchronous, and a source from the network may not be.
-    public override int Read(byte[] buffer, int offset, int count)
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        int read = source
-            .ReadAsync(buffer.AsMemory(offset, count), cancellationToken)
-            .AsTask()
-            .GetAwaiter()
-            .GetResult();
-        target.Write(buffer, offset, read);
+        int read = await source.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+        await target.WriteAsync(buffer[..read], cancellationToken).ConfigureAwait(false);
         return read;
     }
 }

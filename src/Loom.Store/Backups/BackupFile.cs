@@ -1,55 +1,18 @@
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Model;
 using Loom.Store.Snapshots;
 
 namespace Loom.Store.Backups;
 
-/// <summary>Writes and reads the file of a backup, encrypted or not. What has its name is whole and on the disk.</summary>
+/// <summary>Reads the file of a backup, encrypted or not. <see cref="BackupSave"/> writes one.</summary>
 internal static class BackupFile
 {
     public const int BufferBytes = 1 << 20;
 
-    /// <summary>Writes NAME.part, makes it durable, has it checked, and only then gives it its name.</summary>
-    /// <param name="storage">Where it is written.</param>
-    /// <param name="name">The name.</param>
-    /// <param name="keys">The newest one encrypts; null: no encryption.</param>
-    /// <param name="overwrite">A file of that name may be replaced.</param>
-    /// <param name="expectedBytes">About how long it will be; 0: not known.</param>
-    /// <param name="fill">Writes the archive to the stream.</param>
-    /// <param name="check">Reads the part back, and throws if it is no good.</param>
-    /// <param name="cancellationToken">Ends it; what was written is removed.</param>
-    public static Task<LoomBackupReport> WriteAsync(
-        LoomBackupStorage storage,
-        string name,
-        LoomBackupKeys? keys,
-        bool overwrite,
-        long expectedBytes,
-        Func<Stream, Task> fill,
-        Func<BackupSource, LoomBackupReport> check,
-        CancellationToken cancellationToken
-    ) =>
-        Task.Run(
-            async () =>
-            {
-                using BackupPart part = storage.BeginPart(name, overwrite, expectedBytes, cancellationToken);
-                using EncryptingStream? encrypting = keys?.Newest is var (id, key)
-                    ? new EncryptingStream(part, key, SegmentCipher.NewHead(id))
-                    : null;
-                await fill(encrypting ?? (Stream)part).ConfigureAwait(false);
-                cancellationToken.ThrowIfCancellationRequested();
-                encrypting?.Complete();
-                LoomBackupReport report = check(part.Complete());
-                part.Publish();
-                return report with { Path = storage.PathOf(name) };
-            },
-            cancellationToken
-        );
-
     /// <summary>Reads a backup to its end, and checks every byte and every record of it.</summary>
     /// <exception cref="LoomException">Corruption: it is damaged. CannotOpen: the keys do not fit, or a newer version
     /// made it.</exception>
-    public static InspectedBackup Inspect(
+    public static async Task<InspectedBackup> InspectAsync(
         BackupSource source,
         LoomBackupKeys? keys,
         Action<long>? read,
@@ -58,8 +21,26 @@ internal static class BackupFile
     {
         try
         {
-            using Stream archive = OpenArchive(source, keys, out string? keyId);
-            InspectedBackup backup = BackupInspection.Run(source.Path, archive, read, cancellationToken);
+            InspectedBackup backup = await ReadAsync(
+                    source,
+                    keys,
+                    async archive =>
+                    {
+                        InspectedBackup found = await BackupInspection
+                            .RunAsync(source.Path, archive.Content, read, cancellationToken)
+                            .ConfigureAwait(false);
+                        return found with
+                        {
+                            Report = found.Report with
+                            {
+                                EncryptionKeyId = archive.KeyId,
+                                SizeBytes = archive.File.ReceivedBytes,
+                            },
+                        };
+                    },
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
             if (backup.Header.State.Import is not null)
             {
                 // Only a recovery writes one. Its raised revision would keep the import from ever finishing.
@@ -69,12 +50,7 @@ internal static class BackupFile
             }
 
             RequireName(source, backup.Report);
-            return keyId is null
-                ? backup
-                : backup with
-                {
-                    Report = backup.Report with { EncryptionKeyId = keyId, SizeBytes = source.Length() },
-                };
+            return backup;
         }
         catch (RaftException exception)
         {
@@ -85,7 +61,7 @@ internal static class BackupFile
     /// <summary>Reads a backup that was inspected once more, and completes an installation with it.</summary>
     /// <exception cref="RaftException">Corruption: it gives no state, or another one than it names.</exception>
     /// <exception cref="IOException">It is not the one that was inspected.</exception>
-    public static void Install(
+    public static async Task InstallAsync(
         BackupSource source,
         LoomBackupKeys? keys,
         InspectedBackup backup,
@@ -94,16 +70,18 @@ internal static class BackupFile
         CancellationToken cancellationToken
     )
     {
-        using Stream archive = OpenArchive(source, keys, out _);
-        using BackupReader reader = new(archive);
-        while (reader.Next() is { } chunk)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            read?.Invoke(reader.Position);
-            installation.Write(chunk);
-        }
-
-        if (!reader.Digest.AsSpan().SequenceEqual(backup.Digest))
+        byte[] digest = await ReadChunksAsync(
+                source,
+                keys,
+                (chunk, position) =>
+                {
+                    read?.Invoke(position);
+                    installation.Write(chunk);
+                },
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        if (!digest.AsSpan().SequenceEqual(backup.Digest))
         {
             throw new IOException($"{source.Path} has changed since it was verified. Try again.");
         }
@@ -111,69 +89,57 @@ internal static class BackupFile
         installation.Complete();
     }
 
-    /// <summary>What a backup says of itself at its start. The rest is not read, and not checked.</summary>
+    /// <summary>Reads a backup to its end, and returns its hash. It checks every byte, but does not decode the records.</summary>
+    /// <exception cref="RaftException">Corruption: it is damaged. CannotOpen: the keys do not fit.</exception>
+    public static async Task<string> ReadHashAsync(
+        BackupSource source,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    ) =>
+        Convert.ToHexStringLower(
+            await ReadChunksAsync(source, keys, static (_, _) => { }, cancellationToken).ConfigureAwait(false)
+        );
+
+    /// <summary>Returns what a backup says of itself at its start. The rest is not read, and not checked.</summary>
     /// <exception cref="RaftException">CannotOpen: the keys do not fit, or a newer version made it. Corruption: the start
     /// is damaged.</exception>
-    public static (ulong Cluster, long Revision, long Keys) ReadStart(BackupSource source, LoomBackupKeys? keys)
-    {
-        using Stream archive = OpenArchive(source, keys, out _);
-        using BackupReader reader = new(archive);
-        return (reader.Description.ClusterId, reader.Header.State.Revision, reader.Header.LiveKeys);
-    }
-
-    /// <summary>The archive in a file, decrypted while it is read.</summary>
-    /// <exception cref="RaftException">CannotOpen: the keys do not fit. Corruption: the head is damaged.</exception>
-    public static Stream OpenArchive(BackupSource source, LoomBackupKeys? keys, out string? keyId)
-    {
-        Stream file = source.Open();
-        try
-        {
-            byte[] head = ReadHead(file);
-            keyId = head.StartsWith(SegmentCipher.Magic) ? SegmentCipher.KeyIdOf(head) : null;
-            if (keyId is not null)
+    public static Task<(ulong Cluster, long Revision, long Keys)> ReadStartAsync(
+        BackupSource source,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    ) =>
+        ReadAsync(
+            source,
+            keys,
+            async archive =>
             {
-                return new DecryptingStream(file, new SegmentCipher(KeyFor(keyId, keys), head));
-            }
+                using BackupReader reader = await BackupReader
+                    .OpenAsync(archive.Content, cancellationToken)
+                    .ConfigureAwait(false);
+                return (reader.Description.ClusterId, reader.Header.State.Revision, reader.Header.LiveKeys);
+            },
+            cancellationToken
+        );
 
-            // With keys the caller expects a file that only a holder of a key can have made.
-            if (keys is not null)
-            {
-                throw head.StartsWith(BackupArchive.MagicBytes)
-                    ? Refused(
-                        "The backup is not encrypted, so no key proves who made it. If you trust it, leave the key file out of loom backup restore (LoomBackup.Restore). Then start the member with its key, and without --restore-from (LoomOptions.RestoreFrom)."
-                    )
-                    : BackupArchive.Damaged(0, "it does not begin as an encrypted backup of Loom does");
-            }
-
-            return new HeadFirstStream(head, file);
-        }
-        catch
-        {
-            file.Dispose();
-            throw;
-        }
-    }
-
-    /// <summary>Whether a file begins as a backup does. Reads a few bytes only.</summary>
-    /// <remarks><paramref name="keyId"/> is the key that it names; null: it is not encrypted, or its head cannot be read.</remarks>
-    public static bool BeginsAsBackup(
-        LoomBackupStorage storage,
+    /// <summary>Reads the first bytes of a file.</summary>
+    /// <returns>Whether the file begins as a backup does, and the id of its key if it is encrypted.</returns>
+    public static async Task<(bool IsBackup, string? KeyId)> IdentifyAsync(
+        GuardedStorage storage,
         string name,
-        out string? keyId,
         CancellationToken cancellationToken
     )
     {
-        using Stream file = storage.OpenRead(name, SegmentCipher.HeadBytes, cancellationToken);
-        ReadOnlySpan<byte> head = ReadHead(file);
+        ReadOnlyMemory<byte> head = await storage
+            .ReadHeaderAsync(name, SegmentCipher.HeadBytes, cancellationToken)
+            .ConfigureAwait(false);
         try
         {
-            keyId = head.StartsWith(SegmentCipher.Magic) ? SegmentCipher.KeyIdOf(head) : null;
-            return keyId is not null || head.StartsWith(BackupArchive.MagicBytes);
+            string? keyId = KeyIdOf(head.Span);
+            return (keyId is not null || head.Span.StartsWith(BackupArchive.MagicBytes), keyId);
         }
         catch (RaftException)
         {
-            keyId = null;
-            return false;
+            return (false, null);
         }
     }
 
@@ -203,8 +169,14 @@ internal static class BackupFile
     private static void RequireName(BackupSource source, LoomBackupReport found)
     {
         if (
-            BackupName.Parse(source.Name) is { } name
-            && name with { Cluster = found.ClusterId, Revision = found.Revision.Number, Keys = found.KeyCount } is var right
+            BackupName.Parse(Path.GetFileName(source.Name)) is { } name
+            && name with
+            {
+                Cluster = found.ClusterId,
+                Revision = found.Revision.Number,
+                Keys = found.KeyCount,
+            }
+                is var right
             && right != name
         )
         {
@@ -226,42 +198,71 @@ internal static class BackupFile
 
     private static RaftException Refused(string message) => RaftException.CannotOpen(message);
 
-    private static byte[] ReadHead(Stream file)
-    {
-        byte[] head = new byte[SegmentCipher.HeadBytes];
-        return head[..file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)];
-    }
+    private static string? KeyIdOf(ReadOnlySpan<byte> head) =>
+        head.StartsWith(SegmentCipher.Magic) ? SegmentCipher.KeyIdOf(head) : null;
 
-    /// <summary>A pipe or a download cannot go back to its start, so this gives the head again.</summary>
-    private sealed class HeadFirstStream(byte[] head, Stream rest) : ForwardOnlyStream
-    {
-        private int given;
-
-        public override bool CanRead => true;
-
-        public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-        public override int Read(Span<byte> buffer)
-        {
-            if (given == head.Length)
+    /// <summary>Passes each chunk to <paramref name="take"/>, with the number of bytes read. Returns the archive's digest.</summary>
+    private static Task<byte[]> ReadChunksAsync(
+        BackupSource source,
+        LoomBackupKeys? keys,
+        Action<StateChunk, long> take,
+        CancellationToken cancellationToken
+    ) =>
+        ReadAsync(
+            source,
+            keys,
+            async archive =>
             {
-                return rest.Read(buffer);
+                using BackupReader reader = await BackupReader
+                    .OpenAsync(archive.Content, cancellationToken)
+                    .ConfigureAwait(false);
+                while (await reader.NextAsync().ConfigureAwait(false) is { } chunk)
+                {
+                    take(chunk, reader.Position);
+                }
+
+                return reader.Digest;
+            },
+            cancellationToken
+        );
+
+    /// <summary>Opens a file, lets <paramref name="read"/> read the archive in it, and closes the file.</summary>
+    /// <exception cref="RaftException">CannotOpen: the keys do not fit. Corruption: the head is damaged.</exception>
+    private static async Task<T> ReadAsync<T>(
+        BackupSource source,
+        LoomBackupKeys? keys,
+        Func<OpenArchive, Task<T>> read,
+        CancellationToken cancellationToken
+    )
+    {
+        StorageDownload file = await source.Storage.OpenReadAsync(source.Name, cancellationToken).ConfigureAwait(false);
+        await using (file.ConfigureAwait(false))
+        {
+            ReadOnlyMemory<byte> start = await file.PeekAsync(cancellationToken).ConfigureAwait(false);
+            byte[] head = start[..Math.Min(start.Length, SegmentCipher.HeadBytes)].ToArray();
+            if (KeyIdOf(head) is { } keyId)
+            {
+                file.Skip(head.Length);
+                using DecryptingStream decrypted = new(file, new SegmentCipher(KeyFor(keyId, keys), head));
+                return await read(new OpenArchive(decrypted, keyId, file)).ConfigureAwait(false);
             }
 
-            int count = Math.Min(head.Length - given, buffer.Length);
-            head.AsSpan(given, count).CopyTo(buffer);
-            given += count;
-            return count;
-        }
-
-        protected override void Dispose(bool disposing)
-        {
-            if (disposing)
+            // With keys the caller expects a file that only a holder of a key can have made.
+            if (keys is not null)
             {
-                rest.Dispose();
+                throw head.StartsWith(BackupArchive.MagicBytes)
+                    ? Refused(
+                        "The backup is not encrypted, so no key proves who made it. If you trust it, leave the key file out of loom backup restore (LoomBackup.RestoreAsync). Then start the member with its key, and without --restore-from (LoomOptions.RestoreFrom)."
+                    )
+                    : BackupArchive.Damaged(0, "it does not begin as an encrypted backup of Loom does");
             }
 
-            base.Dispose(disposing);
+            return await read(new OpenArchive(file, KeyId: null, file)).ConfigureAwait(false);
         }
     }
+
+    /// <param name="Content">The archive, decrypted while it is read.</param>
+    /// <param name="KeyId">The key that decrypts it, or null if it is not encrypted.</param>
+    /// <param name="File">The bytes as the storage has them.</param>
+    private sealed record OpenArchive(Stream Content, string? KeyId, StorageDownload File);
 }

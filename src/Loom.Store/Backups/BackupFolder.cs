@@ -1,15 +1,20 @@
+using System.Runtime.CompilerServices;
 using Loom.Raft.Platform;
 using Loom.Store.Model;
 
 namespace Loom.Store.Backups;
 
-/// <summary>Backups as files in a directory.</summary>
-internal sealed class BackupFolder(string directory) : LoomBackupStorage
+/// <summary>Backups as files in a directory. <see cref="GuardedStorage"/> calls it on the thread pool.</summary>
+internal sealed class BackupFolder : LoomBackupStorage
 {
+    // Unflushed pages are bounded, so the member's log never waits behind a large flush on the same disk.
+    private const long FlushBytes = 8 << 20;
+
+    public BackupFolder(string directory)
+        : base(directory) => Timeout = System.Threading.Timeout.InfiniteTimeSpan;
+
     /// <summary>Its names are whole paths.</summary>
     public static BackupFolder Anywhere { get; } = new("");
-
-    public override string Location => directory;
 
     /// <summary>The directory may be missing. The first backup then makes it.</summary>
     public bool IsMadeOnDemand { get; init; }
@@ -20,42 +25,79 @@ internal sealed class BackupFolder(string directory) : LoomBackupStorage
     /// <summary>For tests: stands in for the file system.</summary>
     public Func<string, long> FreeBytes { get; init; } = Posix.FreeBytes;
 
-    internal override string PathOf(string name) => Path.Combine(directory, name);
+    public override async IAsyncEnumerable<LoomBackupStorageEntry> ListAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        if (IsMadeOnDemand && ParentIfMissing() is not null)
+        {
+            yield break;
+        }
 
-    internal override List<StoredFile> List(CancellationToken cancellationToken) =>
-        IsMadeOnDemand && ParentIfMissing() is not null
-            ? []
-            :
-            [
-                .. from file in new DirectoryInfo(directory).EnumerateFiles()
-                // Retention may have deleted it a moment ago.
-                where file.Exists
-                select new StoredFile(file.Name, file.Length, file.LastWriteTimeUtc, file.LinkTarget is not null),
-            ];
+        // Retention may have deleted a file a moment ago.
+        foreach (FileInfo file in new DirectoryInfo(Location).EnumerateFiles().Where(file => file.Exists))
+        {
+            yield return new LoomBackupStorageEntry
+            {
+                Name = file.Name,
+                SizeBytes = file.Length,
+                LastModified = file.LastWriteTimeUtc,
+                IsLink = file.LinkTarget is not null,
+            };
+        }
+    }
 
-    internal override List<string> ListParts(CancellationToken cancellationToken) =>
-        [
-            .. from file in List(cancellationToken)
-            where !file.IsLink && file.Name.EndsWith(BackupPart.Suffix, StringComparison.Ordinal)
-            select file.Name[..^BackupPart.Suffix.Length],
-        ];
+    public override Task<long> GetSizeAsync(string name, CancellationToken cancellationToken) =>
+        Task.FromResult(new FileInfo(PathOf(name)).Length);
 
-    internal override long LengthOf(string name, CancellationToken cancellationToken) =>
-        new FileInfo(PathOf(name)).Length;
-
-    internal override Stream OpenRead(string name, int? limit, CancellationToken cancellationToken) =>
-        new FileStream(
-            PathOf(name),
-            FileMode.Open,
-            FileAccess.Read,
-            FileShare.Read | FileShare.Delete,
-            limit is null ? BackupFile.BufferBytes : 0,
-            FileOptions.SequentialScan
+    public override Task<Stream> OpenReadAsync(string name, CancellationToken cancellationToken) =>
+        Task.FromResult<Stream>(
+            new FileStream(
+                PathOf(name),
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.Read | FileShare.Delete,
+                bufferSize: 0,
+                FileOptions.SequentialScan
+            )
         );
 
-    internal override BackupPart BeginPart(
+    public override Task WriteAsync(string name, Stream content, CancellationToken cancellationToken) =>
+        WriteAsync(name, content, expectedBytes: 0, cancellationToken);
+
+    public override Task PublishAsync(
+        string temporaryName,
         string name,
         bool overwrite,
+        CancellationToken cancellationToken
+    )
+    {
+        string path = PathOf(name);
+        RequireFree(path, overwrite);
+        File.Move(PathOf(temporaryName), path, overwrite);
+        Posix.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        return Task.CompletedTask;
+    }
+
+    public override Task DeleteAsync(string name, CancellationToken cancellationToken)
+    {
+        string path = PathOf(name);
+        bool isPart = name.EndsWith(TemporarySuffix, StringComparison.Ordinal);
+        if (isPart && new FileInfo(path) is { LinkTarget: null, Exists: true })
+        {
+            // A backup that still runs holds its lock, and then this throws.
+            new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None).Dispose();
+        }
+
+        File.Delete(path);
+        return Task.CompletedTask;
+    }
+
+    internal override string PathOf(string name) => Path.Combine(Location, name);
+
+    internal override async Task WriteAsync(
+        string name,
+        Stream content,
         long expectedBytes,
         CancellationToken cancellationToken
     )
@@ -65,28 +107,30 @@ internal sealed class BackupFolder(string directory) : LoomBackupStorage
             CreateFolder();
         }
 
-        RequireFree(PathOf(name), overwrite);
         RequireSpace(expectedBytes);
 
         // It is always a new file. One that is there may be another user's, who could read what is written into it, or
         // a link to somewhere else.
-        RemovePart(name, cancellationToken);
-        return new Part(this, PathOf(name), overwrite, expectedBytes);
-    }
+        await DeleteAsync(name, cancellationToken).ConfigureAwait(false);
 
-    internal override void RemovePart(string name, CancellationToken cancellationToken)
-    {
-        string path = PathOf(name) + BackupPart.Suffix;
-        if (new FileInfo(path) is { LinkTarget: null, Exists: true })
+        // For its owner only: it holds every value, and hashes of passwords. Opened exclusively: two backups into one
+        // file would leave none.
+        string path = PathOf(name);
+        FileStream file = BackupFile.CreatePrivate(path);
+        try
         {
-            // A backup that still runs holds its lock.
-            new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None).Dispose();
+            await using (file.ConfigureAwait(false))
+            {
+                await CopyDurablyAsync(content, file, path, expectedBytes, cancellationToken).ConfigureAwait(false);
+            }
         }
-
-        File.Delete(path);
+        catch
+        {
+            // On a slow disk, the caller may have stopped waiting, and its cleanup has then found the file locked.
+            File.Delete(path);
+            throw;
+        }
     }
-
-    internal override void Delete(string name, CancellationToken cancellationToken) => File.Delete(PathOf(name));
 
     public static void RequireFree(string path, bool overwrite)
     {
@@ -102,7 +146,7 @@ internal sealed class BackupFolder(string directory) : LoomBackupStorage
     /// </summary>
     private string? ParentIfMissing()
     {
-        string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
+        string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(Location));
         string? parent = Directory.Exists(folder) ? null : Path.GetDirectoryName(folder);
         return parent is null || Directory.Exists(parent)
             ? parent
@@ -115,69 +159,44 @@ internal sealed class BackupFolder(string directory) : LoomBackupStorage
     {
         if (ParentIfMissing() is { } parent)
         {
-            Posix.CreatePrivateDirectory(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)));
+            Posix.CreatePrivateDirectory(Path.TrimEndingDirectorySeparator(Path.GetFullPath(Location)));
             Posix.FlushDirectory(parent);
         }
     }
 
     private void RequireSpace(long bytes)
     {
-        if (ReserveBytes > 0 && FreeBytes(directory) is long free && free < bytes + ReserveBytes)
+        if (ReserveBytes > 0 && FreeBytes(Location) is long free && free < bytes + ReserveBytes)
         {
             throw new NoSpaceException(
-                $"The disk of {directory} has {free >> 20} MiB free. The backup needs {(bytes >> 20) + 1} MiB, and leaves {ReserveBytes >> 20} MiB free. Make room there."
+                $"The disk of {Location} has {free >> 20} MiB free. The backup needs {(bytes >> 20) + 1} MiB, and leaves {ReserveBytes >> 20} MiB free. Make room there."
             );
         }
     }
 
-    private sealed class Part(BackupFolder folder, string path, bool overwrite, long expectedBytes) : BackupPart
+    private async Task CopyDurablyAsync(
+        Stream content,
+        FileStream file,
+        string path,
+        long expectedBytes,
+        CancellationToken cancellationToken
+    )
     {
-        // Unflushed pages are bounded, so the member's log never waits behind a large flush on the same disk.
-        private const long FlushBytes = 8 << 20;
-
-        // For its owner only: it holds every value, and hashes of passwords. Opened exclusively: two backups into one
-        // file would leave none.
-        private readonly FileStream file = BackupFile.CreatePrivate(path + Suffix);
-        private long flushed;
-        private bool isGone;
-
-        public override void Write(ReadOnlySpan<byte> buffer)
+        byte[] buffer = new byte[BackupFile.BufferBytes];
+        long flushed = 0;
+        while (await content.ReadAsync(buffer, cancellationToken).ConfigureAwait(false) is > 0 and int count)
         {
-            file.Write(buffer);
+            await file.WriteAsync(buffer.AsMemory(0, count), cancellationToken).ConfigureAwait(false);
             if (file.Position - flushed >= FlushBytes)
             {
-                Posix.FlushData(path + Suffix, file.SafeFileHandle);
+                Posix.FlushData(path, file.SafeFileHandle);
                 flushed = file.Position;
-                folder.RequireSpace(Math.Max(0, expectedBytes - flushed));
+                RequireSpace(Math.Max(0, expectedBytes - flushed));
             }
         }
 
-        public override BackupSource Complete()
-        {
-            Posix.FlushData(path + Suffix, file.SafeFileHandle);
-            Posix.ForgetCached(file.SafeFileHandle);
-            file.Dispose();
-            return Anywhere.SourceOf(path + Suffix, CancellationToken.None);
-        }
-
-        public override void Publish()
-        {
-            RequireFree(path, overwrite);
-            File.Move(path + Suffix, path, overwrite);
-            isGone = true;
-            Posix.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-        }
-
-        protected override void Dispose(bool disposing)
-        {
-            if (disposing && !isGone)
-            {
-                isGone = true;
-                file.Dispose();
-                File.Delete(path + Suffix);
-            }
-
-            base.Dispose(disposing);
-        }
+        Posix.FlushData(path, file.SafeFileHandle);
+        Posix.ForgetCached(file.SafeFileHandle);
+        cancellationToken.ThrowIfCancellationRequested();
     }
 }

@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store.Model;
 
 namespace Loom.Store.Backups;
 
@@ -7,54 +6,61 @@ namespace Loom.Store.Backups;
 internal static class BackupListing
 {
     /// <summary>Oldest first. The keys tell what an encrypted backup holds that has a name of its own.</summary>
-    public static List<LoomBackupFile> Of(
-        LoomBackupStorage storage,
+    public static async Task<List<LoomBackupFile>> OfAsync(
+        GuardedStorage storage,
         LoomBackupKeys? keys,
         CancellationToken cancellationToken
-    ) =>
-        [
-            .. storage
-                .List(cancellationToken)
-                .Where(file => !file.Name.EndsWith(BackupPart.Suffix, StringComparison.Ordinal))
-                .Select(file => Describe(storage, file, keys, cancellationToken))
-                .OfType<LoomBackupFile>()
-                .OrderBy(file => file.Time)
-                .ThenBy(file => file.Path, StringComparer.Ordinal),
-        ];
+    )
+    {
+        List<LoomBackupFile> backups = [];
+        List<LoomBackupStorageEntry> files = await storage.ListAsync(cancellationToken).ConfigureAwait(false);
+        foreach (LoomBackupStorageEntry file in files.Where(IsPublished))
+        {
+            if (await DescribeAsync(storage, file, keys, cancellationToken).ConfigureAwait(false) is { } backup)
+            {
+                backups.Add(backup);
+            }
+        }
+
+        return [.. backups.OrderBy(file => file.Time).ThenBy(file => file.Path, StringComparer.Ordinal)];
+    }
 
     /// <summary>
     /// The backups whose cluster is known. It opens no file whose name tells that: another member may have written it for
     /// its owner only.
     /// </summary>
-    public static List<LoomBackupFile> Identified(
-        LoomBackupStorage storage,
+    public static async Task<List<LoomBackupFile>> IdentifiedAsync(
+        GuardedStorage storage,
         LoomBackupKeys? keys,
-        CancellationToken cancellationToken
-    ) =>
-        [
-            .. from file in storage.List(cancellationToken)
-            where !file.Name.EndsWith(BackupPart.Suffix, StringComparison.Ordinal)
-            let backup = BackupName.Parse(file.Name) is { } name
-                ? Named(storage, file, name)
-                : Describe(storage, file, keys, cancellationToken)
-            where backup?.ClusterId is not null
-            select backup,
-        ];
-
-    /// <summary>The scheduled backups in the folder or prefix of this one, by their names.</summary>
-    public static List<LoomBackupFile> Beside(
-        LoomBackupStorage storage,
-        string name,
         CancellationToken cancellationToken
     )
     {
-        LoomBackupStorage place =
-            storage is BackupFolder
-                ? new BackupFolder(Path.GetDirectoryName(Path.GetFullPath(storage.PathOf(name)))!)
-                : storage;
+        List<LoomBackupFile> backups = [];
+        List<LoomBackupStorageEntry> files = await storage.ListAsync(cancellationToken).ConfigureAwait(false);
+        foreach (LoomBackupStorageEntry file in files.Where(IsPublished))
+        {
+            LoomBackupFile? backup = BackupName.Parse(file.Name) is { } name
+                ? Named(storage, file, name)
+                : await DescribeAsync(storage, file, keys, cancellationToken).ConfigureAwait(false);
+            if (backup?.ClusterId is not null)
+            {
+                backups.Add(backup);
+            }
+        }
+
+        return backups;
+    }
+
+    /// <summary>The scheduled backups in the folder or prefix of this one, by their names.</summary>
+    public static async Task<List<LoomBackupFile>> BesideAsync(BackupSource backup, CancellationToken cancellationToken)
+    {
+        GuardedStorage place = backup.Storage.IsFolder
+            ? new GuardedStorage(new BackupFolder(Path.GetDirectoryName(Path.GetFullPath(backup.Path))!))
+            : backup.Storage;
+        List<LoomBackupStorageEntry> files = await place.ListAsync(cancellationToken).ConfigureAwait(false);
         return
         [
-            .. from file in place.List(cancellationToken)
+            .. from file in files
             let parsed = BackupName.Parse(file.Name)
             where parsed is not null
             select Named(place, file, parsed),
@@ -81,7 +87,9 @@ internal static class BackupListing
             .Where(file => file.Time > highest.Time && file.Time <= DateTimeOffset.UtcNow)
             .Where(file =>
                 scheduled.Any(earlier =>
-                    earlier.MemberName == file.MemberName && earlier.Time < file.Time && earlier.Revision > file.Revision
+                    earlier.MemberName == file.MemberName
+                    && earlier.Time < file.Time
+                    && earlier.Revision > file.Revision
                 )
             )
             .MaxBy(file => file.Time)
@@ -98,9 +106,9 @@ internal static class BackupListing
         files.Where(file => file.ClusterId == sibling!.ClusterId).MaxBy(file => (file.Revision?.Number, file.Time));
 
     /// <summary>A file with the name of a scheduled backup is listed also when it is damaged: a test must find that.</summary>
-    private static LoomBackupFile? Describe(
-        LoomBackupStorage storage,
-        StoredFile file,
+    private static async Task<LoomBackupFile?> DescribeAsync(
+        GuardedStorage storage,
+        LoomBackupStorageEntry file,
         LoomBackupKeys? keys,
         CancellationToken cancellationToken
     )
@@ -108,20 +116,28 @@ internal static class BackupListing
         try
         {
             // A pipe has no length, and opening it would wait for a writer.
-            string? keyId = null;
-            bool isBackup =
-                file.Bytes > 0 && BackupFile.BeginsAsBackup(storage, file.Name, out keyId, cancellationToken);
-            return BackupName.Parse(file.Name) is { } name ? Named(storage, file, name) with { EncryptionKeyId = keyId }
-                : isBackup
-                    ? WithStart(
-                        Unnamed(storage, file) with
-                        {
-                            EncryptionKeyId = keyId,
-                        },
-                        storage.SourceOf(file.Name, cancellationToken),
-                        keyId is null ? null : keys
-                    )
-                : null;
+            (bool isBackup, string? keyId) =
+                file.SizeBytes > 0
+                    ? await BackupFile.IdentifyAsync(storage, file.Name, cancellationToken).ConfigureAwait(false)
+                    : (false, null);
+            if (BackupName.Parse(file.Name) is { } name)
+            {
+                return Named(storage, file, name) with { EncryptionKeyId = keyId };
+            }
+
+            if (!isBackup)
+            {
+                return null;
+            }
+
+            LoomBackupFile backup = Unnamed(storage, file) with { EncryptionKeyId = keyId };
+            return await WithStartAsync(
+                    backup,
+                    storage.SourceOf(file.Name),
+                    keyId is null ? null : keys,
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
         }
         catch (Exception exception)
             when (exception is FileNotFoundException || (IsForeign(storage, file) && BackupFile.IsOfOneFile(exception)))
@@ -131,16 +147,19 @@ internal static class BackupListing
         }
     }
 
-    private static LoomBackupFile Unnamed(LoomBackupStorage storage, StoredFile file) =>
+    private static bool IsPublished(LoomBackupStorageEntry file) =>
+        !file.Name.EndsWith(LoomBackupStorage.TemporarySuffix, StringComparison.Ordinal);
+
+    private static LoomBackupFile Unnamed(GuardedStorage storage, LoomBackupStorageEntry file) =>
         new()
         {
             Path = storage.PathOf(file.Name),
             Name = file.Name,
-            SizeBytes = file.Bytes,
-            Time = file.Written,
+            SizeBytes = file.SizeBytes,
+            Time = file.LastModified,
         };
 
-    private static LoomBackupFile Named(LoomBackupStorage storage, StoredFile file, BackupName name) =>
+    private static LoomBackupFile Named(GuardedStorage storage, LoomBackupStorageEntry file, BackupName name) =>
         Unnamed(storage, file) with
         {
             Time = name.Time,
@@ -150,11 +169,18 @@ internal static class BackupListing
             KeyCount = name.Keys,
         };
 
-    private static LoomBackupFile WithStart(LoomBackupFile file, BackupSource source, LoomBackupKeys? keys)
+    private static async Task<LoomBackupFile> WithStartAsync(
+        LoomBackupFile file,
+        BackupSource source,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
-            (ulong cluster, long revision, long live) = BackupFile.ReadStart(source, keys);
+            (ulong cluster, long revision, long live) = await BackupFile
+                .ReadStartAsync(source, keys, cancellationToken)
+                .ConfigureAwait(false);
             return file with { ClusterId = cluster, Revision = new Revision(revision), KeyCount = live };
         }
         catch (RaftException)
@@ -165,6 +191,6 @@ internal static class BackupListing
     }
 
     /// <summary>Only such a file may be unreadable. Otherwise the list could lack the newest backup, without a word.</summary>
-    private static bool IsForeign(LoomBackupStorage storage, StoredFile file) =>
-        storage is BackupFolder && !file.Name.EndsWith(".backup", StringComparison.Ordinal);
+    private static bool IsForeign(GuardedStorage storage, LoomBackupStorageEntry file) =>
+        storage.IsFolder && !file.Name.EndsWith(".backup", StringComparison.Ordinal);
 }

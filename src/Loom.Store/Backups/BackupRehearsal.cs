@@ -13,14 +13,22 @@ internal static class BackupRehearsal
 {
     /// <exception cref="LoomException">Corruption: the backup gives no state, or another one than it names. CannotOpen:
     /// the keys do not fit, or a newer version made it.</exception>
-    public static LoomBackupReport Run(BackupSource source, LoomBackupKeys? keys, CancellationToken cancellationToken)
+    public static async Task<LoomBackupReport> RunAsync(
+        BackupSource source,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    )
     {
-        InspectedBackup backup = BackupFile.Inspect(source, keys, read: null, cancellationToken);
+        InspectedBackup backup = await BackupFile
+            .InspectAsync(source, keys, read: null, cancellationToken)
+            .ConfigureAwait(false);
         try
         {
             using Nowhere records = new();
             using StateInstallation installation = new(backup.Description.At, backup.Header, records, static () => { });
-            BackupFile.Install(source, keys, backup, installation, read: null, cancellationToken);
+            await BackupFile
+                .InstallAsync(source, keys, backup, installation, read: null, cancellationToken)
+                .ConfigureAwait(false);
             return backup.Report;
         }
         catch (RaftException exception)

@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Snapshots;
 
 namespace Loom.Store.Backups;
@@ -8,9 +7,9 @@ namespace Loom.Store.Backups;
 /// Reads an encrypted backup, and holds one segment in memory. It gives out no byte of a segment before the segment has
 /// passed its check. It ends only behind the segment that was written as the last.
 /// </summary>
-/// <param name="source">Stands behind the head. It is disposed of with this stream.</param>
+/// <param name="source">Stands behind the head. It stays the caller's.</param>
 /// <param name="cipher">Of that head. It is disposed of with this stream.</param>
-internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : ForwardOnlyStream
+internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : AsyncForwardStream
 {
     // One byte more than a segment: that byte shows whether another segment follows.
     private readonly byte[] segment = new byte[SegmentCipher.SegmentBytes + 1];
@@ -22,18 +21,20 @@ internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : Fo
 
     public override bool CanRead => true;
 
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
     /// <exception cref="RaftException">Corruption: the file was changed or cut.</exception>
-    public override int Read(Span<byte> buffer)
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         if (unread.IsEmpty && !hasEnded)
         {
-            Advance();
+            Memory<byte> rest = segment.AsMemory(ahead..(cipher.NextBytes + 1));
+            int read = await source
+                .ReadAtLeastAsync(rest, rest.Length, throwOnEndOfStream: false, cancellationToken)
+                .ConfigureAwait(false);
+            Decrypt(ahead + read);
         }
 
         int count = Math.Min(unread.Length, buffer.Length);
-        unread.Span[..count].CopyTo(buffer);
+        unread[..count].CopyTo(buffer);
         unread = unread[count..];
         return count;
     }
@@ -43,17 +44,14 @@ internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : Fo
         if (disposing)
         {
             cipher.Dispose();
-            source.Dispose();
         }
 
         base.Dispose(disposing);
     }
 
-    private void Advance()
+    private void Decrypt(int got)
     {
         int full = cipher.NextBytes;
-        Span<byte> rest = segment.AsSpan(ahead..(full + 1));
-        int got = ahead + source.ReadAtLeast(rest, rest.Length, throwOnEndOfStream: false);
         bool isLast = got <= full;
         ReadOnlySpan<byte> whole = segment.AsSpan(0, Math.Min(got, full));
         if (whole.Length < SegmentCipher.TagBytes)
@@ -69,7 +67,8 @@ internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : Fo
         unread = text.AsMemory(0, whole.Length - SegmentCipher.TagBytes);
         offset += whole.Length;
         hasEnded = isLast;
-        (segment[0], ahead) = (segment[full], 1);
+        segment[0] = segment[full];
+        ahead = 1;
     }
 
     /// <summary>A segment that passes with the other mark is intact. Then the end of the file is in the wrong place.</summary>

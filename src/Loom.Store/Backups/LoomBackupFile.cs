@@ -1,32 +1,35 @@
 namespace Loom.Administration;
 
-/// <summary>A backup in a folder or another storage, as its name and its first bytes describe it. It was not verified.</summary>
+/// <summary>Describes a listed backup from its name and its first bytes. The backup has not been verified.</summary>
 public sealed record LoomBackupFile
 {
-    /// <summary>The path of the file, or its URL.</summary>
+    /// <summary>The path of the file, or its URL in a storage. <see cref="LoomOptions.RestoreFrom"/> takes this text.</summary>
     public required string Path { get; init; }
 
-    /// <summary>Its name in the folder or storage.</summary>
-    public string Name { get; init; } = "";
+    /// <summary>The name without its folder or prefix. The methods of <see cref="LoomBackup"/> take it together with a storage.</summary>
+    public required string Name { get; init; }
 
-    /// <summary>Its length.</summary>
+    /// <summary>The size of the file, in bytes.</summary>
     public required long SizeBytes { get; init; }
 
     /// <summary>When a scheduled backup began. For another backup, when the file was last written.</summary>
     public required DateTimeOffset Time { get; init; }
 
-    /// <summary>The member that wrote it; null: the file has not the name of a scheduled backup.</summary>
+    /// <summary>The name of the member that took this scheduled backup, or null if the backup was saved by hand or renamed.</summary>
     public string? MemberName { get; init; }
 
-    /// <summary>The cluster that it is of; null: its name does not tell, and it is encrypted or damaged.</summary>
+    /// <summary>
+    /// The id of the cluster from which the backup was taken. It is null if the backup was saved by hand or renamed, and
+    /// its start is damaged or encrypted with a key that the listing did not get.
+    /// </summary>
     public ulong? ClusterId { get; init; }
 
-    /// <summary>The revision of its state; null as for <see cref="ClusterId"/>.</summary>
+    /// <summary>The revision at which the backup was taken, or null if <see cref="ClusterId"/> is null.</summary>
     public Revision? Revision { get; init; }
 
-    /// <summary>Its live keys; null as for <see cref="ClusterId"/>.</summary>
+    /// <summary>The number of keys in the backup, or null if <see cref="ClusterId"/> is null.</summary>
     public long? KeyCount { get; init; }
 
-    /// <summary>The key that encrypts it (<see cref="LoomBackupKeys.Ids"/>); null: it names no key.</summary>
+    /// <summary>The id of the key that encrypts the backup (one of <see cref="LoomBackupKeys.Ids"/>), or null if the file names no key.</summary>
     public string? EncryptionKeyId { get; init; }
 }

@@ -8,7 +8,7 @@ using Loom.Store.Backups;
 namespace Loom.Administration;
 
 /// <summary>
-/// The keys of a key file for backups. The last key of the file encrypts, and every key decrypts. Keep a copy of the
+/// The encryption keys for backups, read from a key file. The last key of the file encrypts, and every key decrypts. Keep a copy of the
 /// file away from the members and the backups: without its key, an encrypted backup cannot be restored.
 /// </summary>
 public sealed class LoomBackupKeys
@@ -21,7 +21,11 @@ public sealed class LoomBackupKeys
 
     private readonly List<(string Id, byte[] Key)> keys;
 
-    private LoomBackupKeys(string path, List<(string Id, byte[] Key)> keys) => (Source, this.keys) = (path, keys);
+    private LoomBackupKeys(string path, List<(string Id, byte[] Key)> keys)
+    {
+        Source = path;
+        this.keys = keys;
+    }
 
     /// <summary>
     /// The ids of the keys, oldest first: 16 hexadecimal digits each. An id is no secret. Each backup names the id of
@@ -35,8 +39,10 @@ public sealed class LoomBackupKeys
     /// <summary>The key that encrypts.</summary>
     internal (string Id, byte[] Key) Newest => keys[^1];
 
-    /// <summary>Reads a key file of at most 64 KiB.</summary>
-    /// <exception cref="LoomException">CannotOpen: it is no key file. The message holds nothing of its text.</exception>
+    /// <summary>Reads the keys from a key file that <see cref="Create"/> or <c>loom backup key</c> has made.</summary>
+    /// <param name="path">The path of the key file.</param>
+    /// <returns>The keys as the file has them now. They do not change if the file is rotated later.</returns>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.CannotOpen"/> if it is not a key file. The message quotes nothing from the file.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static LoomBackupKeys Load(string path)
     {
@@ -44,8 +50,10 @@ public sealed class LoomBackupKeys
         return Read(path, file);
     }
 
-    /// <summary>Makes a key file with one random key of 256 bits, durably. Only its owner may read the file.</summary>
-    /// <exception cref="LoomException">TargetExists: there is such a file, and it stays as it is.</exception>
+    /// <summary>Creates a key file with one random 256-bit key, and flushes it to the disk. Only the file's owner may read it.</summary>
+    /// <param name="path">The path of the key file.</param>
+    /// <returns>The keys of the new file.</returns>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.TargetExists"/> if the file exists. It is never replaced.</exception>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public static LoomBackupKeys Create(string path)
     {
@@ -60,10 +68,12 @@ public sealed class LoomBackupKeys
     }
 
     /// <summary>
-    /// Adds a new key at the end of a key file, durably. It encrypts from now on. The older keys stay, so older backups
-    /// can still be read. A member uses the new key for its next backup, without a restart.
+    /// Appends a new key to a key file. The new key encrypts from now on, and the older keys stay so that older backups can
+    /// still be read. A member uses the new key for its next backup, without a restart.
     /// </summary>
-    /// <exception cref="LoomException">CannotOpen: it is no key file, or it is full. Nothing was changed.</exception>
+    /// <param name="path">The path of the key file.</param>
+    /// <returns>All keys of the file, including the new one.</returns>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.CannotOpen"/> if it is not a key file, or would exceed 64 KiB. The file is unchanged.</exception>
     /// <exception cref="IOException">The file cannot be read or written.</exception>
     public static LoomBackupKeys Rotate(string path)
     {

@@ -2,35 +2,37 @@ using Loom.Raft;
 
 namespace Loom.Administration;
 
-/// <summary>What a verified backup holds.</summary>
+/// <summary>Describes a backup that was read to its end and found intact.</summary>
 public sealed record LoomBackupReport
 {
-    /// <summary>The file.</summary>
+    /// <summary>The path of the backup file, or its URL in a storage.</summary>
     public required string Path { get; init; }
 
-    /// <summary>Its length.</summary>
+    /// <summary>The size of the backup, in bytes.</summary>
     public required long SizeBytes { get; init; }
 
-    /// <summary>SHA-256 of everything in it but itself, the last 32 bytes; in hexadecimal digits.</summary>
-    /// <remarks>For an encrypted backup it is the hash of the decrypted bytes.</remarks>
+    /// <summary>
+    /// The SHA-256 hash that identifies the backup, in hexadecimal digits. It covers the decrypted content without its last
+    /// 32 bytes, which store the hash. So it differs from what <c>sha256sum</c> prints for the file.
+    /// </summary>
     public required string Hash { get; init; }
 
-    /// <summary>The id of the key that encrypts the file; null: it is not encrypted.</summary>
+    /// <summary>The id of the key that encrypts the backup, or null if the backup is not encrypted.</summary>
     public string? EncryptionKeyId { get; init; }
 
-    /// <summary>Revision of the state.</summary>
+    /// <summary>The revision of the store at which the backup was taken.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>Compacted revision, -1 when never compacted.</summary>
+    /// <summary>The revision up to which the history was compacted, or -1 if it never was.</summary>
     public required Revision CompactRevision { get; init; }
 
-    /// <summary>Epoch of the state (<see cref="LoomStatus.Epoch"/>).</summary>
+    /// <summary>The epoch of the cluster (<see cref="LoomStatus.Epoch"/>), which each restore raises.</summary>
     public required long Epoch { get; init; }
 
-    /// <summary>Live keys.</summary>
+    /// <summary>The number of keys that existed at <see cref="Revision"/>.</summary>
     public required long KeyCount { get; init; }
 
-    /// <summary>Records: versions of keys, and deletions.</summary>
+    /// <summary>The number of stored versions of keys, including deletions and the history that was not compacted.</summary>
     public required long RecordCount { get; init; }
 
     /// <summary>
@@ -39,13 +41,13 @@ public sealed record LoomBackupReport
     /// </summary>
     public long LostValueCount { get; init; }
 
-    /// <summary>Index of the last entry of the log in it.</summary>
+    /// <summary>The index of the last entry of the replicated log that the backup includes.</summary>
     public required long Index { get; init; }
 
-    /// <summary>Term of that entry.</summary>
+    /// <summary>The Raft term of the log entry at <see cref="Index"/>.</summary>
     public required long Term { get; init; }
 
-    /// <summary>The cluster that it is of.</summary>
+    /// <summary>The id of the cluster from which the backup was taken.</summary>
     public required ulong ClusterId { get; init; }
 
     /// <summary>The member that gave it.</summary>

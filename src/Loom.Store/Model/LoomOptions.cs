@@ -267,7 +267,7 @@ public sealed class LoomOptions
 
     /// <summary>
     /// Where the scheduled backups go in place of <see cref="BackupDirectory"/>, such as a <c>LoomS3Storage</c> of the
-    /// package Loom.S3. Members may share it. Default null.
+    /// package Loom.S3, or a class that you derive from <see cref="LoomBackupStorage"/>. Members may share it. Default null.
     /// </summary>
     public LoomBackupStorage? BackupStorage { get; set; }
 
@@ -290,9 +290,9 @@ public sealed class LoomOptions
     public int BackupKeepDays { get; set; }
 
     /// <summary>
-    /// A backup from which the open fills <see cref="DataDirectory"/>, if that holds no data: a path, or the URL of an
-    /// object in <see cref="BackupStorage"/>. Give all voters the same. They form a new cluster, as after
-    /// <c>LoomBackup.Restore</c>. A backup is not restored again once a later cluster has left backups beside it. Default "".
+    /// A backup from which the open fills <see cref="DataDirectory"/>, if that holds no data: a local path, or the
+    /// <c>LoomBackupFile.Path</c> of a backup in <see cref="BackupStorage"/>. Give all voters the same. They form a new cluster, as after
+    /// <c>LoomBackup.RestoreAsync</c>. A backup is not restored again once a later cluster has left backups beside it. Default "".
     /// </summary>
     public string RestoreFrom { get; set; } = "";
 

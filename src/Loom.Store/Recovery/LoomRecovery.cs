@@ -65,7 +65,7 @@ internal static class LoomRecovery
 
     /// <summary>
     /// Writes the state at the end of the best directory's log to a backup, and restores that into a new data directory
-    /// (<see cref="LoomBackup.Restore(string, LoomOptions, long, bool, CancellationToken)"/>). The new cluster has a later epoch, and another one than a cluster that is made
+    /// (<see cref="LoomBackup.RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/>). The new cluster has a later epoch, and another one than a cluster that is made
     /// of another member's directory. Killed at any moment, it can be called again: it then goes on with a whole backup,
     /// and makes the new directory anew.
     /// </summary>
@@ -79,7 +79,7 @@ internal static class LoomRecovery
     /// </param>
     /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
     /// anything, except what an interrupted call left.</param>
-    /// <param name="revisionBump">As <see cref="LoomBackup.Restore(string, LoomOptions, long, bool, CancellationToken)"/> takes it.</param>
+    /// <param name="revisionBump">As <see cref="LoomRestoreOptions.RevisionBump"/> describes it.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <exception cref="LoomException">TargetExists: the directory or the backup holds something else. CannotOpen: the
     /// plan has an obstacle (<see cref="LoomRecoveryPlan.Obstacle"/>), the directory has changed, or a member runs in
@@ -107,7 +107,9 @@ internal static class LoomRecovery
             replay.ApplyTo(replay.LastIndex, cancellationToken);
             RequireSame(best, replay);
             LoomBackupKeys? keys = BackupSettings.Keys(options);
-            LoomBackupReport? saved = File.Exists(backup) ? LoomBackup.Verify(backup, keys, cancellationToken) : null;
+            LoomBackupReport? saved = File.Exists(backup)
+                ? await LoomBackup.VerifyAsync(backup, keys, cancellationToken).ConfigureAwait(false)
+                : null;
             if (saved is not null && !IsOf(saved, replay))
             {
                 throw NodeErrors.TargetExists(backup);
@@ -129,7 +131,8 @@ internal static class LoomRecovery
             throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
         }
 
-        return LoomBackup.Restore(backup, options, revisionBump, cancellationToken: cancellationToken);
+        LoomRestoreOptions restore = new() { RevisionBump = revisionBump };
+        return await LoomBackup.RestoreAsync(backup, options, restore, cancellationToken).ConfigureAwait(false);
     }
 
     private static async Task SaveAsync(
@@ -143,7 +146,7 @@ internal static class LoomRecovery
         await using (archive.ConfigureAwait(false))
         {
             _ = await LoomBackup
-                .SaveAsync(archive, backup, keys, cancellationToken: cancellationToken)
+                .SaveAsync(archive, backup, new LoomBackupSaveOptions { EncryptionKeys = keys }, cancellationToken)
                 .ConfigureAwait(false);
         }
     }

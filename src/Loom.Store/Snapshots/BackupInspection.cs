@@ -11,24 +11,19 @@ namespace Loom.Store.Snapshots;
 /// </summary>
 internal static class BackupInspection
 {
-    /// <summary>What a whole archive holds.</summary>
+    /// <summary>Returns what a whole archive holds. After each chunk, <paramref name="read"/> gets the number of bytes read.</summary>
     /// <exception cref="RaftException">CannotOpen: of a newer version. Corruption: damaged.</exception>
-    public static InspectedBackup Run(string path, Stream source, CancellationToken cancellationToken) =>
-        Run(path, source, null, cancellationToken);
-
-    /// <summary>The same. After each chunk, <paramref name="read"/> hears how many bytes were read.</summary>
-    public static InspectedBackup Run(
+    public static async Task<InspectedBackup> RunAsync(
         string path,
         Stream source,
         Action<long>? read,
         CancellationToken cancellationToken
     )
     {
-        using BackupReader reader = new(source);
+        using BackupReader reader = await BackupReader.OpenAsync(source, cancellationToken).ConfigureAwait(false);
         StateIntake intake = new(reader.Header);
-        while (reader.Next() is { } chunk)
+        while (await reader.NextAsync().ConfigureAwait(false) is { } chunk)
         {
-            cancellationToken.ThrowIfCancellationRequested();
             intake.Take(chunk);
             read?.Invoke(reader.Position);
         }

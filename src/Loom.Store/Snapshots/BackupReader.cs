@@ -15,6 +15,7 @@ namespace Loom.Store.Snapshots;
 internal sealed class BackupReader : IDisposable
 {
     private readonly Stream source;
+    private readonly CancellationToken cancellationToken;
     private readonly IncrementalHash digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly byte[] head = new byte[BackupArchive.FrameHeaderBytes];
     private byte[] body = new byte[128 * 1024];
@@ -22,15 +23,71 @@ internal sealed class BackupReader : IDisposable
     private long chunks;
     private long stateBytes;
 
-    /// <summary>Reads what the archive says of itself. The source stays the caller's.</summary>
-    /// <exception cref="RaftException">CannotOpen: of a newer version. Corruption: it is no archive, or
-    /// damaged.</exception>
-    public BackupReader(Stream source)
+    private BackupReader(Stream source, CancellationToken cancellationToken)
     {
         this.source = source;
-        Fill(head.AsSpan(0, BackupArchive.PreambleBytes));
+        this.cancellationToken = cancellationToken;
+    }
+
+    public SnapshotManifest Description { get; private set; } = default!;
+
+    public StateHeader Header { get; private set; } = default!;
+
+    /// <summary>Bytes read so far.</summary>
+    public long Position { get; private set; }
+
+    /// <summary>The digest, once <see cref="NextAsync"/> has returned null.</summary>
+    public byte[] Digest { get; private set; } = [];
+
+    /// <summary>Reads what the archive says of itself. The source stays the caller's, and the token cancels all later reads too.</summary>
+    /// <exception cref="RaftException">CannotOpen: of a newer version. Corruption: it is no archive, or
+    /// damaged.</exception>
+    public static async Task<BackupReader> OpenAsync(Stream source, CancellationToken cancellationToken)
+    {
+        BackupReader reader = new(source, cancellationToken);
+        try
+        {
+            await reader.ReadStartAsync().ConfigureAwait(false);
+            return reader;
+        }
+        catch
+        {
+            reader.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// The next chunk; its memory is used again by the next call. Null: the end, and the archive is whole.
+    /// </summary>
+    /// <exception cref="RaftException">Corruption: it is damaged.</exception>
+    public async ValueTask<StateChunk?> NextAsync()
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        (BackupFrameKind kind, int cursor, int length) = await ReadFrameAsync(BackupArchive.MaxChunkBytes)
+            .ConfigureAwait(false);
+        switch (kind)
+        {
+            case BackupFrameKind.Chunk:
+                chunks++;
+                stateBytes += length;
+                return new StateChunk(body.AsMemory(0, cursor), body.AsMemory(cursor, length));
+            case BackupFrameKind.End:
+                await ReadEndAsync(length).ConfigureAwait(false);
+                return null;
+            default:
+                throw BackupArchive.Damaged(Position, $"a frame of kind {(byte)kind} stands where a chunk belongs");
+        }
+    }
+
+    public void Dispose() => digest.Dispose();
+
+    private async Task ReadStartAsync()
+    {
+        await FillAsync(head.AsMemory(0, BackupArchive.PreambleBytes)).ConfigureAwait(false);
         BackupArchive.ReadPreamble(head);
-        (BackupFrameKind kind, _, int length) = ReadHead(SnapshotManifestCodec.MaxBytes);
+        (BackupFrameKind kind, _, int length) = await ReadFrameAsync(SnapshotManifestCodec.MaxBytes)
+            .ConfigureAwait(false);
         if (kind != BackupFrameKind.Manifest)
         {
             throw BackupArchive.Damaged(BackupArchive.PreambleBytes, "it does not say what it holds");
@@ -40,44 +97,11 @@ internal sealed class BackupReader : IDisposable
         Header = StateHeader.Decode(Description.Header.Span);
     }
 
-    public SnapshotManifest Description { get; }
-
-    public StateHeader Header { get; }
-
-    /// <summary>Bytes read so far.</summary>
-    public long Position { get; private set; }
-
-    /// <summary>The digest, once <see cref="Next"/> has returned null.</summary>
-    public byte[] Digest { get; private set; } = [];
-
-    /// <summary>
-    /// The next chunk; its memory is used again by the next call. Null: the end, and the archive is whole.
-    /// </summary>
-    /// <exception cref="RaftException">Corruption: it is damaged.</exception>
-    public StateChunk? Next()
-    {
-        (BackupFrameKind kind, int cursor, int length) = ReadHead(BackupArchive.MaxChunkBytes);
-        switch (kind)
-        {
-            case BackupFrameKind.Chunk:
-                chunks++;
-                stateBytes += length;
-                return new StateChunk(body.AsMemory(0, cursor), body.AsMemory(cursor, length));
-            case BackupFrameKind.End:
-                End(length);
-                return null;
-            default:
-                throw BackupArchive.Damaged(Position, $"a frame of kind {(byte)kind} stands where a chunk belongs");
-        }
-    }
-
-    public void Dispose() => digest.Dispose();
-
     /// <summary>Reads a frame; its cursor and body are in the buffer.</summary>
-    private (BackupFrameKind Kind, int Cursor, int Length) ReadHead(int limit)
+    private async ValueTask<(BackupFrameKind Kind, int Cursor, int Length)> ReadFrameAsync(int limit)
     {
         long offset = Position;
-        Fill(head);
+        await FillAsync(head).ConfigureAwait(false);
         int cursor = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(16)),
             length = BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(20));
 
@@ -92,7 +116,7 @@ internal sealed class BackupReader : IDisposable
             body = new byte[cursor + length];
         }
 
-        Fill(body.AsSpan(0, cursor + length));
+        await FillAsync(body.AsMemory(0, cursor + length)).ConfigureAwait(false);
         uint checksum = Crc32C.Continue(Crc32C.Continue(0, head.AsSpan(4)), body.AsSpan(0, cursor + length));
         if (checksum != BinaryPrimitives.ReadUInt32LittleEndian(head))
         {
@@ -110,7 +134,7 @@ internal sealed class BackupReader : IDisposable
         return ((BackupFrameKind)head[4], cursor, length);
     }
 
-    private void End(int length)
+    private async Task ReadEndAsync(int length)
     {
         if (
             length != BackupArchive.EndBytes
@@ -125,20 +149,20 @@ internal sealed class BackupReader : IDisposable
         }
 
         int padding = (int)(-Position & (BackupArchive.Alignment - 1));
-        Fill(body.AsSpan(0, padding));
+        await FillAsync(body.AsMemory(0, padding)).ConfigureAwait(false);
         if (body.AsSpan(0, padding).ContainsAnyExcept((byte)0))
         {
             throw BackupArchive.Damaged(Position - padding, "what fills it up is not empty");
         }
 
         byte[] computed = digest.GetHashAndReset();
-        Fill(body.AsSpan(0, BackupArchive.DigestBytes));
+        await FillAsync(body.AsMemory(0, BackupArchive.DigestBytes)).ConfigureAwait(false);
         if (!computed.AsSpan().SequenceEqual(body.AsSpan(0, BackupArchive.DigestBytes)))
         {
             throw BackupArchive.Damaged(Position - BackupArchive.DigestBytes, "the hash of the whole does not match");
         }
 
-        if (source.ReadAtLeast(body.AsSpan(0, 1), 1, throwOnEndOfStream: false) != 0)
+        if (await source.ReadAsync(body.AsMemory(0, 1), cancellationToken).ConfigureAwait(false) != 0)
         {
             throw BackupArchive.Damaged(Position, "something follows its end");
         }
@@ -146,15 +170,17 @@ internal sealed class BackupReader : IDisposable
         Digest = computed;
     }
 
-    private void Fill(Span<byte> bytes)
+    private async ValueTask FillAsync(Memory<byte> bytes)
     {
-        int got = source.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+        int got = await source
+            .ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken)
+            .ConfigureAwait(false);
         Position += got;
         if (got < bytes.Length)
         {
             throw BackupArchive.Damaged(Position, "it ends too early");
         }
 
-        digest.AppendData(bytes);
+        digest.AppendData(bytes.Span);
     }
 }

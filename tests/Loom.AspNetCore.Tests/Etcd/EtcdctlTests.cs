@@ -178,13 +178,13 @@ internal sealed class EtcdctlTests
     }
 
     [Test]
-    public void Snapshot_save_writes_an_archive_that_loom_verifies()
+    public async Task Snapshot_save_writes_an_archive_that_loom_verifies()
     {
         string file = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
         try
         {
             Assert.That(Ctl("snapshot", "save", file), Does.Contain($"Snapshot saved at {file}"));
-            Loom.Administration.LoomBackupReport report = Loom.Administration.LoomBackup.Verify(file);
+            Loom.Administration.LoomBackupReport report = await Loom.Administration.LoomBackup.VerifyAsync(file);
             Loom.Client.Protos.Etcd.RangeResponse all = node.Kv.Range(
                 new()
                 {

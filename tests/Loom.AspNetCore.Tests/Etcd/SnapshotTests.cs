@@ -39,7 +39,7 @@ internal sealed class SnapshotTests
         Assert.That((double)remaining[0], Is.EqualTo(archive.Length - first).Within(5).Percent);
         string file = Path.GetTempFileName();
         await File.WriteAllBytesAsync(file, archive.ToArray());
-        Assert.That(LoomBackup.Verify(file).KeyCount, Is.EqualTo(40));
+        Assert.That((await LoomBackup.VerifyAsync(file)).KeyCount, Is.EqualTo(40));
         File.Delete(file);
     }
 

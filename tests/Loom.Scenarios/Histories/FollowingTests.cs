@@ -230,7 +230,7 @@ public sealed class FollowingTests
         // A block from before would give its next id. Another store reserves that block again.
         long[] ids = await Task.WhenAll(fleet.Select(store => UntilServedAsync(() => store.NextIdAsync("ids"))));
         Assert.That(ids.Intersect(reserved.Select(id => id + 1)), Is.Empty);
-        LoomBackupReport kept = LoomBackup.Verify(Directory.GetFiles(site.Observers, "*.backup").Single());
+        LoomBackupReport kept = await LoomBackup.VerifyAsync(Directory.GetFiles(site.Observers, "*.backup").Single());
         Assert.That(kept.KeyCount, Is.EqualTo(22), "the observer's copy has the lost keys");
         Assert.That(((LoomStore)fleet[0]).Status.Warnings, Has.One.Contains(kept.Path));
         _ = await Wait.UntilAsync(

@@ -244,7 +244,7 @@ public sealed class S3BackupTests
             () => s3.NamesAsync("embedded"),
             names => names is [var one] && BackupName.Parse(one) is not null
         );
-        string scheduled = LoomBackup.List(storage).Single().Name;
+        string scheduled = (await LoomBackup.ListAsync(storage)).Single().Name;
 
         // The first fails its check. The source of the second breaks off behind its first piece.
         await Assert.ThrowsAsync<LoomException>(() =>
@@ -259,12 +259,12 @@ public sealed class S3BackupTests
 
         Assert.That(await s3.NamesAsync("embedded"), Is.EqualTo(new[] { scheduled }));
         Assert.That(await s3.UploadsAsync("embedded"), Is.Empty);
-        LoomRestoreReport restored = LoomBackup.Restore(
+        LoomRestoreReport restored = await LoomBackup.RestoreAsync(
             storage,
             scheduled,
             new LoomOptions { DataDirectory = Path.Combine(root, "again") }
         );
-        Assert.That(restored.Backup.Hash, Is.EqualTo(LoomBackup.TestRestore(storage, scheduled).Hash));
+        Assert.That(restored.Backup.Hash, Is.EqualTo((await LoomBackup.TestRestoreAsync(storage, scheduled)).Hash));
 
         (options.DataDirectory, options.RestoreFrom) = (Path.Combine(root, "third"), restored.Backup.Path);
         await using LoomStore third = await LoomStore.OpenAsync(options);
@@ -341,7 +341,7 @@ public sealed class S3BackupTests
         await using Stream archive = await store.Maintenance.OpenBackupAsync();
         LoomBackupReport saved = await LoomBackup.SaveAsync(archive, storage, "one");
 
-        Assert.That(LoomBackup.TestRestore(storage, "one").Hash, Is.EqualTo(saved.Hash));
+        Assert.That((await LoomBackup.TestRestoreAsync(storage, "one")).Hash, Is.EqualTo(saved.Hash));
         Assert.That(await s3.UploadsAsync("relayed"), Is.Empty);
     }
 
@@ -358,16 +358,13 @@ public sealed class S3BackupTests
             "secret",
             new AmazonS3Config { ServiceURL = url, ForcePathStyle = true }
         );
-        Task<List<string>> parts = Task.Run(() => new LoomS3Storage("s3://backups/prod", client).ListParts(default));
-        foreach (
-            (int status, string body) in ((int, string)[])
-                [(200, "<ListBucketResult/>"), (404, $"<Error><Code>{code}</Code></Error>")]
-        )
-        {
-            HttpListenerContext call = await listener.GetContextAsync().WaitAsync(Wait.Timeout);
-            call.Response.StatusCode = status;
-            call.Response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
-        }
+        Task<List<string>> parts = new LoomS3Storage("s3://backups/prod", client)
+            .ListUnfinishedUploadsAsync(default)
+            .ToListAsync()
+            .AsTask();
+        HttpListenerContext call = await listener.GetContextAsync().WaitAsync(Wait.Timeout);
+        call.Response.StatusCode = 404;
+        call.Response.Close(Encoding.UTF8.GetBytes($"<Error><Code>{code}</Code></Error>"), willBlock: true);
 
         await Assert.ThatAsync(() => parts, isEmpty ? Is.Empty : Throws.InstanceOf<IOException>());
     }

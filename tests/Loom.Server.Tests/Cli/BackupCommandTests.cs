@@ -37,7 +37,7 @@ internal sealed class BackupCommandTests
     public async Task It_says_what_verify_says()
     {
         CommandRun run = await BackUpAsync();
-        LoomBackupReport report = LoomBackup.Verify(file);
+        LoomBackupReport report = await LoomBackup.VerifyAsync(file);
         Assert.That(
             run,
             Is.EqualTo(
@@ -66,7 +66,7 @@ internal sealed class BackupCommandTests
         );
         Assert.That(await File.ReadAllTextAsync(file), Is.EqualTo("precious"));
         Assert.That((await BackUpAsync("--force")).Code, Is.Zero);
-        Assert.That(LoomBackup.Verify(file).Revision.Number, Is.EqualTo(3));
+        Assert.That((await LoomBackup.VerifyAsync(file)).Revision.Number, Is.EqualTo(3));
     }
 
     [Test]
@@ -81,7 +81,7 @@ internal sealed class BackupCommandTests
                 (0, "note: no quorum; the backup holds what this member has applied, and may lack the newest writes\n")
             )
         );
-        Assert.That(LoomBackup.Verify(file).Revision.Number, Is.EqualTo(3));
+        Assert.That((await LoomBackup.VerifyAsync(file)).Revision.Number, Is.EqualTo(3));
     }
 
     [Test]

@@ -141,7 +141,7 @@ internal sealed class BackupsCommandsTests
 
         await CommandRun.OfAsync(variables, "backup", "save", Backup);
 
-        Assert.That(LoomBackup.List(root).Single().EncryptionKeyId, Is.EqualTo(id));
+        Assert.That((await LoomBackup.ListAsync(root)).Single().EncryptionKeyId, Is.EqualTo(id));
         Assert.That((await CommandRun.OfAsync(variables, "backup", "test", Backup)).Code, Is.Zero);
     }
 
@@ -183,7 +183,10 @@ internal sealed class BackupsCommandsTests
         );
 
         Assert.That(output, Does.Contain($"backup\t{input}, revision 2").And.Not.Contain("not noticed"));
-        Assert.That(LoomBackup.List(root).Single().EncryptionKeyId, key.Length > 0 ? Is.Not.Null : Is.Null);
+        Assert.That(
+            (await LoomBackup.ListAsync(root)).Single().EncryptionKeyId,
+            key.Length > 0 ? Is.Not.Null : Is.Null
+        );
         Assert.That(Directory.GetDirectories(Path.Combine(root, "tmp"), "loom-*"), Is.Empty);
     }
 

@@ -13,6 +13,7 @@ internal sealed class BackupUrlTests
 {
     [TestCase("s3://b", "s3://b/")]
     [TestCase("s3://b/", "s3://b/")]
+    [TestCase("s3://b?timeout=0.5s500ms", "s3://b/?timeout=0.5s500ms")]
     [TestCase("s3://b/a/c", "s3://b/a/c/")]
     [TestCase("s3://b/.a/?region=auto&timeout=5m", "s3://b/.a/?region=auto&timeout=5m")]
     [TestCase("s3://b?endpoint=http://h:1&path-style=false", "s3://b/?endpoint=http://h:1&path-style=false")]
@@ -26,6 +27,9 @@ internal sealed class BackupUrlTests
     [TestCase("s3://b/p?endpoint=https://id:hunter2%40h")]
     [TestCase("s3://b/p?endpoint=https://h?key=hunter2")]
     [TestCase("s3://b/p?timeout=0s")]
+    [TestCase("s3://b/p?timeout=999ms")]
+    [TestCase("s3://b/p?timeout=30")]
+    [TestCase("s3://b/p?timeout=25d")]
     [TestCase("s3://b/../p")]
     [TestCase("s3://b//p")]
     [TestCase("s3://")]

@@ -1,6 +1,5 @@
 using Loom.Raft.Platform;
 using Loom.Store.Backups;
-using Loom.Store.Model;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
@@ -35,11 +34,11 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         string empty = (await Attempt(store).RunAsync(Start.AddHours(2), default)).Path;
 
         Assert.That(
-            LoomBackup.List(Folder).Select(file => (file.Path, file.KeyCount)),
+            (await LoomBackup.ListAsync(Folder)).Select(file => (file.Path, file.KeyCount)),
             Is.EqualTo(new (string, long?)[] { (full, 1), (empty, 0) })
         );
         Assert.That(
-            Assert.Throws<LoomException>(() => LoomBackup.TestRestore(empty, Keys))!.Code,
+            (await Assert.ThrowsAsync<LoomException>(() => LoomBackup.TestRestoreAsync(empty, Keys)))!.Code,
             Is.EqualTo(LoomErrorCode.EmptyBackup)
         );
     }
@@ -58,13 +57,13 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         );
         File.Copy(path, wrong);
 
-        Assert.That(LoomBackup.TestRestore(path, Keys).KeyCount, Is.EqualTo(1));
-        Assert.That(
-            () => LoomBackup.TestRestore(wrong, Keys),
+        Assert.That((await LoomBackup.TestRestoreAsync(path, Keys)).KeyCount, Is.EqualTo(1));
+        await Assert.ThatAsync(
+            () => LoomBackup.TestRestoreAsync(wrong, Keys),
             Throws.Exception.Message.Contains($"rename it to {name}")
         );
-        Assert.That(
-            () => LoomBackup.Restore(wrong, Options()),
+        await Assert.ThatAsync(
+            () => LoomBackup.RestoreAsync(wrong, Options()),
             Throws.Exception.Message.Contains("not what its name says")
         );
     }
@@ -76,7 +75,7 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         await Attempt(store).RunAsync(Start.AddYears(1), default);
         await store.PutAsync("b"u8.ToArray(), Secret);
         string newest = (await Attempt(store).RunAsync(Start, default)).Path;
-        Assert.That(BackupListing.Newest(LoomBackup.List(Folder))!.Path, Is.EqualTo(newest));
+        Assert.That(BackupListing.Newest(await LoomBackup.ListAsync(Folder))!.Path, Is.EqualTo(newest));
     }
 
     [Test]
@@ -98,7 +97,7 @@ internal sealed class BackupAttemptTests : BackupFolderTest
             taken.Add((await Attempt(store).RunAsync(past.AddHours(hour), default)).Path);
         }
 
-        IReadOnlyList<LoomBackupFile> files = LoomBackup.List(Folder);
+        IReadOnlyList<LoomBackupFile> files = await LoomBackup.ListAsync(Folder);
         Assert.That(files.Select(file => file.Path), Is.EquivalentTo(lost.Concat(taken[1..])));
         Assert.That(BackupListing.Newest(files)!.Path, Is.EqualTo(taken[^1]));
         Assert.That(BackupListing.Doubt(files, BackupListing.Newest(files)!), Does.StartWith(lost[^1]));
@@ -162,9 +161,9 @@ internal sealed class BackupAttemptTests : BackupFolderTest
     {
         await using LoomStore store = await OpenAsync(keep: 1);
         await Attempt(store).RunAsync(Start, default);
-        LoomBackupStorage folder = Own(store).Storage;
+        string old = Names().Single();
         OwnBackups own = new(
-            new Unreadable(folder, new TimeoutException()),
+            new GuardedStorage(new Unreadable(Folder, old, new TimeoutException())),
             store.Replica.Options,
             Cluster,
             NullLogger.Instance
@@ -174,8 +173,10 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         Assert.That(Hours(), Is.EqualTo(new[] { 0, 1 }));
 
         Array.ForEach(Directory.GetFiles(Folder), path => File.Move(path, path + ".by-hand"));
-        Assert.That(LoomBackup.List(folder), Has.Count.EqualTo(2));
-        Assert.Throws<IOException>(() => LoomBackup.List(new Unreadable(folder, null)));
+        Assert.That(await LoomBackup.ListAsync(Folder), Has.Count.EqualTo(2));
+        await Assert.ThrowsAsync<IOException>(() =>
+            LoomBackup.ListAsync(new Unreadable(Folder, old + ".by-hand", null))
+        );
     }
 
     [Test]
@@ -244,7 +245,7 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         LoomBackupKeys.Rotate(KeyFile);
         await Attempt(store).RunAsync(Start.AddHours(1), default);
 
-        Assert.That(LoomBackup.List(Folder).Select(file => file.EncryptionKeyId), Is.EqualTo(Keys.Ids));
+        Assert.That((await LoomBackup.ListAsync(Folder)).Select(file => file.EncryptionKeyId), Is.EqualTo(Keys.Ids));
     }
 
     [TestCase("east-1")]
@@ -278,27 +279,30 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         return store;
     }
 
-    /// <summary>Stands for a server that takes uploads, and serves no published object.</summary>
-    private sealed class Unreadable(LoomBackupStorage folder, Exception? cause) : LoomBackupStorage
+    /// <summary>Stands for a server that does not serve one of its objects.</summary>
+    private sealed class Unreadable(string directory, string broken, Exception? cause) : LoomBackupStorage(directory)
     {
-        public override string Location => folder.Location;
+        private readonly BackupFolder folder = new(directory);
 
-        internal override string PathOf(string name) => folder.PathOf(name);
+        public override IAsyncEnumerable<LoomBackupStorageEntry> ListAsync(CancellationToken cancellationToken) =>
+            folder.ListAsync(cancellationToken);
 
-        internal override List<StoredFile> List(CancellationToken token) => folder.List(token);
+        public override Task<Stream> OpenReadAsync(string name, CancellationToken cancellationToken) =>
+            name == broken
+                ? throw new IOException("The server is busy.", cause)
+                : folder.OpenReadAsync(name, cancellationToken);
 
-        internal override List<string> ListParts(CancellationToken token) => folder.ListParts(token);
+        public override Task WriteAsync(string name, Stream content, CancellationToken cancellationToken) =>
+            folder.WriteAsync(name, content, cancellationToken);
 
-        internal override long LengthOf(string name, CancellationToken token) => folder.LengthOf(name, token);
+        public override Task PublishAsync(
+            string temporaryName,
+            string name,
+            bool overwrite,
+            CancellationToken cancellationToken
+        ) => folder.PublishAsync(temporaryName, name, overwrite, cancellationToken);
 
-        internal override Stream OpenRead(string name, int? limit, CancellationToken token) =>
-            throw new IOException("The server is busy.", cause);
-
-        internal override BackupPart BeginPart(string name, bool overwrite, long bytes, CancellationToken token) =>
-            folder.BeginPart(name, overwrite, bytes, token);
-
-        internal override void RemovePart(string name, CancellationToken token) => folder.RemovePart(name, token);
-
-        internal override void Delete(string name, CancellationToken token) => folder.Delete(name, token);
+        public override Task DeleteAsync(string name, CancellationToken cancellationToken) =>
+            folder.DeleteAsync(name, cancellationToken);
     }
 }

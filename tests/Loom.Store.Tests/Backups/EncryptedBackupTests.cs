@@ -14,14 +14,21 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
     {
         byte[] archive = await ArchiveAsync();
         LoomBackupReport plain = await LoomBackup.SaveAsync(new MemoryStream(archive), FileName + ".plain");
-        LoomBackupReport saved = await LoomBackup.SaveAsync(new MemoryStream(archive), FileName, Keys);
+        LoomBackupReport saved = await LoomBackup.SaveAsync(
+            new MemoryStream(archive),
+            FileName,
+            new LoomBackupSaveOptions { EncryptionKeys = Keys }
+        );
 
         byte[] bytes = await File.ReadAllBytesAsync(FileName);
         Assert.That((archive.AsSpan().IndexOf(Secret) > 0, bytes.AsSpan().IndexOf(Secret)), Is.EqualTo((true, -1)));
-        Assert.That((saved.Hash, saved.SizeBytes, saved.EncryptionKeyId), Is.EqualTo((plain.Hash, (long)bytes.Length, Keys.Ids[0])));
-        Assert.That(LoomBackup.TestRestore(FileName, Keys).Hash, Is.EqualTo(plain.Hash));
         Assert.That(
-            LoomBackup.List(Root).Select(file => (file.Path, file.EncryptionKeyId)),
+            (saved.Hash, saved.SizeBytes, saved.EncryptionKeyId),
+            Is.EqualTo((plain.Hash, (long)bytes.Length, Keys.Ids[0]))
+        );
+        Assert.That((await LoomBackup.TestRestoreAsync(FileName, Keys)).Hash, Is.EqualTo(plain.Hash));
+        Assert.That(
+            (await LoomBackup.ListAsync(Root)).Select(file => (file.Path, file.EncryptionKeyId)),
             Is.EquivalentTo(new[] { (FileName, (string?)Keys.Ids[0]), (plain.Path, null) })
         );
     }
@@ -29,15 +36,19 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
     [Test]
     public async Task A_missing_or_wrong_key_is_named_and_is_no_damage()
     {
-        await LoomBackup.SaveAsync(new MemoryStream(await ArchiveAsync()), FileName, Keys);
+        await LoomBackup.SaveAsync(
+            new MemoryStream(await ArchiveAsync()),
+            FileName,
+            new LoomBackupSaveOptions { EncryptionKeys = Keys }
+        );
         LoomBackupKeys other = LoomBackupKeys.Create(KeyFile + "2");
 
         Assert.That(
-            Refusal(() => LoomBackup.Verify(FileName)),
+            await RefusalAsync(() => LoomBackup.VerifyAsync(FileName)),
             Does.Contain($"encrypted with the key {Keys.Ids[0]}. Name")
         );
         Assert.That(
-            Refusal(() => LoomBackup.Verify(FileName, other)),
+            await RefusalAsync(() => LoomBackup.VerifyAsync(FileName, other)),
             Does.Contain($"key {Keys.Ids[0]}, and {KeyFile}2 has only these keys: {other.Ids[0]}.")
         );
     }
@@ -47,7 +58,10 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
     {
         await LoomBackup.SaveAsync(new MemoryStream(await ArchiveAsync()), FileName);
 
-        Assert.That(Refusal(() => LoomBackup.Restore(FileName, Options())), Does.Contain("is not encrypted"));
+        Assert.That(
+            await RefusalAsync(() => LoomBackup.RestoreAsync(FileName, Options())),
+            Does.Contain("is not encrypted")
+        );
         Assert.That(Directory.Exists(Options().DataDirectory), Is.False);
     }
 
@@ -56,18 +70,29 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
     {
         byte[] archive = await ArchiveAsync();
         LoomBackupKeys before = Keys;
-        await LoomBackup.SaveAsync(new MemoryStream(archive), FileName, before);
+        await LoomBackup.SaveAsync(
+            new MemoryStream(archive),
+            FileName,
+            new LoomBackupSaveOptions { EncryptionKeys = before }
+        );
         await File.WriteAllTextAsync(
             KeyFile,
             (await File.ReadAllTextAsync(KeyFile)).TrimEnd().ReplaceLineEndings("\r\n")
         );
 
         LoomBackupKeys after = LoomBackupKeys.Rotate(KeyFile);
-        LoomBackupReport newer = await LoomBackup.SaveAsync(new MemoryStream(archive), FileName + "2", after);
+        LoomBackupReport newer = await LoomBackup.SaveAsync(
+            new MemoryStream(archive),
+            FileName + "2",
+            new LoomBackupSaveOptions { EncryptionKeys = after }
+        );
 
         Assert.That(after.Ids, Is.EqualTo(new[] { before.Ids[0], newer.EncryptionKeyId }).And.Unique);
-        Assert.That(LoomBackup.Verify(FileName, after).EncryptionKeyId, Is.EqualTo(before.Ids[0]));
-        Assert.That(Refusal(() => LoomBackup.Verify(newer.Path, before)), Does.Contain("has only these keys"));
+        Assert.That((await LoomBackup.VerifyAsync(FileName, after)).EncryptionKeyId, Is.EqualTo(before.Ids[0]));
+        Assert.That(
+            await RefusalAsync(() => LoomBackup.VerifyAsync(newer.Path, before)),
+            Does.Contain("has only these keys")
+        );
     }
 
     [Test]
@@ -100,9 +125,13 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
         Assert.That(File.ReadAllText(KeyFile), Is.EqualTo(text));
     }
 
-    private static string Refusal(Action act)
+    private static string Refusal(Action act) => MessageOf(Assert.Throws<LoomException>(() => act())!);
+
+    private static async Task<string> RefusalAsync(Func<Task> act) =>
+        MessageOf((await Assert.ThrowsAsync<LoomException>(() => act()))!);
+
+    private static string MessageOf(LoomException exception)
     {
-        LoomException exception = Assert.Throws<LoomException>(() => act())!;
         Assert.That(exception.Code, Is.EqualTo(LoomErrorCode.CannotOpen), exception.Message);
         return exception.Message;
     }

@@ -226,7 +226,7 @@ internal sealed class LostDisksTests : BackupFolderTest
         }
 
         Directory.Delete(options.DataDirectory, recursive: true);
-        return LoomBackup.List(Folder).Last(file => file.ClusterId == cluster);
+        return (await LoomBackup.ListAsync(Folder)).Last(file => file.ClusterId == cluster);
     }
 
     private Task BackedUpAsync(LoomStore store)

@@ -54,7 +54,11 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         }
 
         LoomOptions restored = Options("1h", "restored");
-        LoomBackup.Restore(LoomBackup.List(Folder)[^1].Path, restored, revisionBump: 0);
+        await LoomBackup.RestoreAsync(
+            (await LoomBackup.ListAsync(Folder))[^1].Path,
+            restored,
+            new LoomRestoreOptions { RevisionBump = 0 }
+        );
         await using LoomStore again = await LoomStore.OpenAsync(restored);
         Assert.That(await again.Maintenance.HashAsync(), Is.EqualTo(hash));
         Assert.That(again.Get("a"u8.ToArray())!.Value.ToArray(), Is.EqualTo(Secret));

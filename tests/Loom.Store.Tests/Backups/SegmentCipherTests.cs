@@ -26,15 +26,15 @@ internal sealed class SegmentCipherTests
     [TestCase(1_048_520, "137221e45149a3b3fd7ababea125d43badba2ac2c9579abfbca696d86d0aa794")]
     [TestCase(1_048_521, "f6c0c066376cc1f78ef3a00c792991c0b082b3b101ccb46a64884dc7f0f12f88")]
     [TestCase(2_500_000, "7a9e42b279ba319067612ba0af4bf6c60e04af79a9af6ed628307a7507684dee")]
-    public void The_bytes_are_those_of_the_documented_format(int length, string hash)
+    public async Task The_bytes_are_those_of_the_documented_format(int length, string hash)
     {
         byte[] head = SegmentCipher.NewHead(KeyId);
         Enumerable.Range(100, 39).Select(i => (byte)i).ToArray().CopyTo(head, 21);
 
-        byte[] file = Encrypt(Text[..length], head);
+        byte[] file = await EncryptAsync(Text[..length], head);
 
         Assert.That(Convert.ToHexStringLower(SHA256.HashData(file)), Is.EqualTo(hash));
-        Assert.That(Decrypt(file).AsSpan().SequenceEqual(Text.AsSpan(0, length)));
+        Assert.That((await DecryptAsync(file)).AsSpan().SequenceEqual(Text.AsSpan(0, length)));
     }
 
     [Test]
@@ -46,39 +46,45 @@ internal sealed class SegmentCipherTests
     }
 
     [Test]
-    public void A_file_that_was_cut_is_refused(
+    public async Task A_file_that_was_cut_is_refused(
         [Values(10, Head, Head + 5, Head + 99, Second, Third, Third + 1)] int at
-    ) => Assert.That(DamageOf(Encrypt(Text)[..at]), Does.Contain("ends too early"));
+    ) => Assert.That(await DamageOfAsync((await EncryptAsync(Text))[..at]), Does.Contain("ends too early"));
 
     [Test]
-    public void Segments_that_were_swapped_repeated_left_out_or_taken_from_another_file_are_refused()
+    public async Task Segments_that_were_swapped_repeated_left_out_or_taken_from_another_file_are_refused()
     {
-        (byte[] file, byte[] other) = (Encrypt(Text), Encrypt(Text));
+        (byte[] file, byte[] other) = (await EncryptAsync(Text), await EncryptAsync(Text));
         string[] damage =
         [
-            DamageOf(Join(file[..Second], file[Third..Fourth], file[Second..Third], file[Fourth..])),
-            DamageOf(Join(file[..Second], file[Third..])),
-            DamageOf(Join(file[..Second], other[Second..Third], file[Third..])),
+            await DamageOfAsync(Join(file[..Second], file[Third..Fourth], file[Second..Third], file[Fourth..])),
+            await DamageOfAsync(Join(file[..Second], file[Third..])),
+            await DamageOfAsync(Join(file[..Second], other[Second..Third], file[Third..])),
         ];
         Assert.That(damage, Has.All.Contains($"at offset {Second}: the key is right, but an encrypted segment"));
-        Assert.That(DamageOf(Join(file[..Third], file[Second..])), Does.Contain($"at offset {Third}"));
+        Assert.That(await DamageOfAsync(Join(file[..Third], file[Second..])), Does.Contain($"at offset {Third}"));
     }
 
     [Test]
-    public void Bytes_behind_the_end_are_refused()
+    public async Task Bytes_behind_the_end_are_refused()
     {
-        Assert.That(DamageOf(Join(Encrypt(Text[..1_048_520]), [0])), Does.Contain("something follows its end"));
-        Assert.That(DamageOf(Join(Encrypt(Text[..100]), [0])), Does.Contain("last encrypted segment was changed"));
+        Assert.That(
+            await DamageOfAsync(Join(await EncryptAsync(Text[..1_048_520]), [0])),
+            Does.Contain("something follows its end")
+        );
+        Assert.That(
+            await DamageOfAsync(Join(await EncryptAsync(Text[..100]), [0])),
+            Does.Contain("last encrypted segment was changed")
+        );
     }
 
     [Test]
-    public void A_flipped_bit_is_refused_in_the_head_the_text_and_the_tag(
+    public async Task A_flipped_bit_is_refused_in_the_head_the_text_and_the_tag(
         [Values(4, 6, 9, 17, 20, 30, 55, Head, Head + 115)] int at
     )
     {
-        byte[] file = Encrypt(Text[..100]);
+        byte[] file = await EncryptAsync(Text[..100]);
         file[at] ^= 1;
-        Assert.That(DamageOf(file), Does.StartWith("The backup is damaged"));
+        Assert.That(await DamageOfAsync(file), Does.StartWith("The backup is damaged"));
     }
 
     private static byte[] Pattern(int length)
@@ -99,31 +105,31 @@ internal sealed class SegmentCipherTests
         return whole.ToArray();
     }
 
-    private static byte[] Encrypt(byte[] text, byte[]? head = null)
+    private static async Task<byte[]> EncryptAsync(byte[] text, byte[]? head = null)
     {
         using MemoryStream file = new();
         using EncryptingStream stream = new(file, Key, head ?? SegmentCipher.NewHead(KeyId));
         for (int at = 0; at < text.Length; at += 70_001)
         {
-            stream.Write(text.AsSpan(at, Math.Min(70_001, text.Length - at)));
+            await stream.WriteAsync(text.AsMemory(at, Math.Min(70_001, text.Length - at)));
         }
 
-        stream.Complete();
+        await stream.CompleteAsync(CancellationToken.None);
         return file.ToArray();
     }
 
-    private static byte[] Decrypt(byte[] file)
+    private static async Task<byte[]> DecryptAsync(byte[] file)
     {
         Assert.That(SegmentCipher.KeyIdOf(file), Is.EqualTo(KeyId));
         using DecryptingStream stream = new(new MemoryStream(file[Head..]), new SegmentCipher(Key, file));
         using MemoryStream text = new();
-        stream.CopyTo(text);
+        await stream.CopyToAsync(text);
         return text.ToArray();
     }
 
-    private static string DamageOf(byte[] file)
+    private static async Task<string> DamageOfAsync(byte[] file)
     {
-        RaftException exception = Assert.Throws<RaftException>(() => Decrypt(file))!;
+        RaftException exception = (await Assert.ThrowsAsync<RaftException>(() => DecryptAsync(file)))!;
         Assert.That(exception.Code, Is.EqualTo(RaftErrorCode.Corruption));
         return exception.Message;
     }

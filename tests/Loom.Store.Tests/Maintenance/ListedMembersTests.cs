@@ -63,7 +63,7 @@ internal sealed class ListedMembersTests
         Assert.That(await StartAllAsync("empty-", Is.Null), Is.Empty);
         foreach (string name in Names)
         {
-            LoomBackup.Restore(backup, Options(name, "restored-", null));
+            await LoomBackup.RestoreAsync(backup, Options(name, "restored-", null));
         }
 
         Assert.That(await StartAllAsync("restored-", Is.Not.Null), Is.Empty);

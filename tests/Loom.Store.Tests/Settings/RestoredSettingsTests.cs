@@ -29,7 +29,7 @@ internal sealed class RestoredSettingsTests : BackupFolderTest
     public async Task An_option_replaces_its_setting_with_a_warning_and_a_default_replaces_none()
     {
         LoomOptions options = At("new");
-        Assert.That(Text(LoomBackup.Restore(Backup, options).Settings), Is.EqualTo("2s 8GiB 24h"));
+        Assert.That(Text((await LoomBackup.RestoreAsync(Backup, options)).Settings), Is.EqualTo("2s 8GiB 24h"));
 
         RecordedLog warnings = new(LogLevel.Warning);
         (options.QuotaBytes, options.LoggerFactory) = (4L << 30, warnings);

@@ -18,14 +18,14 @@ internal sealed class BackupArchiveTests
     public async Task It_says_what_it_holds_and_has_the_envelope_of_etcds_snapshots()
     {
         byte[] archive = await SmallAsync();
-        LoomBackupReport report = Inspect(archive);
+        LoomBackupReport report = await InspectAsync(archive);
         Assert.That(
             report,
             Has.Property("Revision")
                 .EqualTo(new Revision(6))
                 .And.Property("CompactRevision")
                 .EqualTo(new Revision(3))
-                .And.Property("Keys")
+                .And.Property("KeyCount")
                 .EqualTo(2)
                 .And.Property("Index")
                 .EqualTo(6)
@@ -45,14 +45,14 @@ internal sealed class BackupArchiveTests
         {
             archive[bit / 8] ^= (byte)(1 << (bit % 8));
             Assert.That(
-                RequestError(archive)?.Code,
+                (await RequestErrorAsync(archive))?.Code,
                 Is.EqualTo(RaftErrorCode.Corruption),
                 $"bit {bit % 8} at {bit / 8}"
             );
             archive[bit / 8] ^= (byte)(1 << (bit % 8));
         }
 
-        Assert.That(RequestError(archive), Is.Null);
+        Assert.That(await RequestErrorAsync(archive), Is.Null);
     }
 
     [Test]
@@ -62,13 +62,13 @@ internal sealed class BackupArchiveTests
         for (int length = 0; length < archive.Length; length++)
         {
             Assert.That(
-                RequestError(archive[..length])?.Code,
+                (await RequestErrorAsync(archive[..length]))?.Code,
                 Is.EqualTo(RaftErrorCode.Corruption),
                 $"cut at {length}"
             );
         }
 
-        Assert.That(RequestError([.. archive, 0])?.Message, Does.Contain("something follows its end"));
+        Assert.That((await RequestErrorAsync([.. archive, 0]))?.Message, Does.Contain("something follows its end"));
     }
 
     /// <summary>
@@ -80,17 +80,17 @@ internal sealed class BackupArchiveTests
         byte[] archive = await LargeAsync();
         List<byte[]> frames = Split(archive, out byte[] preamble);
         Assert.That(frames, Has.Count.GreaterThan(5));
-        Assert.That(RequestError(Join(preamble, frames)), Is.Null, "taken apart and put together");
+        Assert.That(await RequestErrorAsync(Join(preamble, frames)), Is.Null, "taken apart and put together");
         Assert.That(
-            RequestError(Join(preamble, [frames[0], frames[2], frames[1], .. frames[3..]]))?.Message,
+            (await RequestErrorAsync(Join(preamble, [frames[0], frames[2], frames[1], .. frames[3..]])))?.Message,
             Does.Contain("a frame is missing or was moved")
         );
         Assert.That(
-            RequestError(Join(preamble, [frames[0], .. frames[2..]]))?.Message,
+            (await RequestErrorAsync(Join(preamble, [frames[0], .. frames[2..]])))?.Message,
             Does.Contain("a frame is missing or was moved")
         );
         Assert.That(
-            RequestError(Join(preamble, [.. frames[..2], .. frames[1..]]))?.Message,
+            (await RequestErrorAsync(Join(preamble, [.. frames[..2], .. frames[1..]])))?.Message,
             Does.Contain("a frame is missing or was moved")
         );
     }
@@ -101,7 +101,7 @@ internal sealed class BackupArchiveTests
         List<byte[]> one = Split(await LargeAsync(), out byte[] preamble),
             other = Split(await LargeAsync(changed: true), out _);
         Assert.That(
-            RequestError(Join(preamble, [one[0], .. other[1..]]))?.Message,
+            (await RequestErrorAsync(Join(preamble, [one[0], .. other[1..]])))?.Message,
             Does.Contain("is not the one that its header names")
         );
     }
@@ -112,7 +112,7 @@ internal sealed class BackupArchiveTests
         byte[] archive = await SmallAsync();
         BinaryPrimitives.WriteUInt16LittleEndian(archive.AsSpan(4), 4);
         BinaryPrimitives.WriteUInt32LittleEndian(archive.AsSpan(12), Crc32C.Continue(0, archive.AsSpan(0, 12)));
-        RaftException exception = RequestError(Sealed(archive))!;
+        RaftException exception = (await RequestErrorAsync(Sealed(archive)))!;
         Assert.That(exception.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
         Assert.That(exception.Message, Does.Contain("has format 4").And.Contain("reads only 3"));
     }
@@ -173,14 +173,14 @@ internal sealed class BackupArchiveTests
         return archive.ToArray();
     }
 
-    private static LoomBackupReport Inspect(byte[] archive) =>
-        BackupInspection.Run("test", new MemoryStream(archive), CancellationToken.None).Report;
+    private static async Task<LoomBackupReport> InspectAsync(byte[] archive) =>
+        (await BackupInspection.RunAsync("test", new MemoryStream(archive), read: null, CancellationToken.None)).Report;
 
-    private static RaftException? RequestError(byte[] archive)
+    private static async Task<RaftException?> RequestErrorAsync(byte[] archive)
     {
         try
         {
-            Inspect(archive);
+            await InspectAsync(archive);
             return null;
         }
         catch (RaftException exception)

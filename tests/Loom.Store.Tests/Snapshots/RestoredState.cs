@@ -10,20 +10,20 @@ namespace Loom.Store.Tests.Snapshots;
 internal static class RestoredState
 {
     /// <summary>etcd's hash of the history at a revision.</summary>
-    public static uint HashOf(string path, long revision)
+    public static async Task<uint> HashOfAsync(string path, long revision)
     {
-        using LoomStateMachine machine = Open(path);
+        using LoomStateMachine machine = await OpenAsync(path);
         return HistoryHash.Compute(machine.Index, machine.Records, revision, machine.Current.CompactRevision, default);
     }
 
-    public static LoomStateMachine Open(string path)
+    public static async Task<LoomStateMachine> OpenAsync(string path)
     {
-        using FileStream file = File.OpenRead(path);
-        using BackupReader reader = new(file);
+        await using FileStream file = File.OpenRead(path);
+        using BackupReader reader = await BackupReader.OpenAsync(file, CancellationToken.None);
         LoomStateMachine machine = new(new KeyIndex(), () => new MemoryRecordStore());
         machine.Open(default);
         using IStateInstallation installation = machine.BeginInstall(reader.Description.At, reader.Description.Header);
-        while (reader.Next() is { } chunk)
+        while (await reader.NextAsync() is { } chunk)
         {
             installation.Write(chunk);
         }

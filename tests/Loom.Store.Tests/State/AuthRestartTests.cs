@@ -76,7 +76,7 @@ internal sealed class AuthRestartTests
             await stream.CopyToAsync(file);
         }
 
-        using (LoomStateMachine installed = RestoredState.Open(backup))
+        using (LoomStateMachine installed = await RestoredState.OpenAsync(backup))
         {
             Assert.That(
                 (installed.Current.Auth.State.IsEnabled, installed.Current.Auth.State.Users.Count),
@@ -85,7 +85,7 @@ internal sealed class AuthRestartTests
             );
         }
 
-        LoomBackup.Restore(backup, One("restored"));
+        await LoomBackup.RestoreAsync(backup, One("restored"));
         await using LoomStore restored = await LoomStore.OpenAsync(One("restored"));
         Assert.That(
             (

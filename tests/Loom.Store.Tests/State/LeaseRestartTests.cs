@@ -63,7 +63,7 @@ internal sealed class LeaseRestartTests
         }
 
         LoomOptions options = new() { DataDirectory = Path.Combine(root, "restored") };
-        LoomBackup.Restore(backup, options);
+        await LoomBackup.RestoreAsync(backup, options);
         await using LoomStore restored = await LoomStore.OpenAsync(options);
         await CheckAsync(restored);
     }

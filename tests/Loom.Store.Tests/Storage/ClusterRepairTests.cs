@@ -135,8 +135,8 @@ internal sealed class ClusterRepairTests
     {
         await using Stream backup = await cluster[member].Maintenance.OpenBackupAsync();
         string file = Path.Combine(cluster.Root, "backup");
-        await LoomBackup.SaveAsync(backup, file, overwrite: true);
-        return LoomBackup.TestRestore(file);
+        await LoomBackup.SaveAsync(backup, file, new LoomBackupSaveOptions { Overwrite = true });
+        return await LoomBackup.TestRestoreAsync(file);
     }
 
     /// <summary>The first values have left the memory of each member, and have their hints.</summary>

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;
 
@@ -32,8 +31,8 @@ internal static class BackupCommands
         );
         return common.SetLocalAction(command, async (parsed, session) =>
         {
-            List<LoomBackupFile> files = await LocalFiles.RunAsync(() =>
-                BackupListing.Of(
+            IReadOnlyList<LoomBackupFile> files = await LocalFiles.RunAsync(() =>
+                LoomBackup.ListAsync(
                     BackupPlace.OfMany(NotEmpty(parsed, folder)),
                     key.Load(parsed, session),
                     session.CancellationToken
@@ -63,11 +62,16 @@ internal static class BackupCommands
         return common.SetLocalAction(command, async (parsed, session) =>
         {
             (string name, string? doubt) = await LocalFiles.RunAsync(() =>
-                BackupPlace.Newest(NotEmpty(parsed, path), key.Load(parsed, session), session.CancellationToken)
+                BackupPlace.NewestAsync(NotEmpty(parsed, path), key.Load(parsed, session), session.CancellationToken)
             );
             using BackupInput input = await BackupInput.OpenAsync(name, session);
             LoomBackupReport report = await LocalFiles.RunAsync(() =>
-                LoomBackup.TestRestore(input.Storage, input.Name, key.Load(parsed, session), session.CancellationToken)
+                LoomBackup.TestRestoreAsync(
+                    input.Storage,
+                    input.Name,
+                    key.Load(parsed, session),
+                    session.CancellationToken
+                )
             );
             BackupText.Write(session.Data, report with { Path = name });
             session.Note("note: the test restore has passed, and nothing was written");

@@ -22,18 +22,18 @@ internal static class BackupPlace
         );
 
     /// <summary>The newest backup, if the text names a folder or a prefix. Else the text.</summary>
-    public static (string Path, string? Doubt) Newest(
+    public static async Task<(string Path, string? Doubt)> NewestAsync(
         string text,
         LoomBackupKeys? keys,
         CancellationToken cancellationToken
     )
     {
-        if (IsUrl(text) ? IsObject(text, cancellationToken) : !Directory.Exists(text))
+        if (IsUrl(text) ? await IsObjectAsync(text, cancellationToken) : !Directory.Exists(text))
         {
             return (text, null);
         }
 
-        List<LoomBackupFile> files = BackupListing.Of(OfMany(text), keys, cancellationToken);
+        IReadOnlyList<LoomBackupFile> files = await LoomBackup.ListAsync(OfMany(text), keys, cancellationToken);
         return BackupListing.Newest(files) is { } newest
             ? (newest.Path, BackupListing.Doubt(files, newest))
             : throw CommandException.Failure(
@@ -42,13 +42,13 @@ internal static class BackupPlace
             );
     }
 
-    private static bool IsObject(string url, CancellationToken cancellationToken)
+    private static async Task<bool> IsObjectAsync(string url, CancellationToken cancellationToken)
     {
         (LoomBackupStorage storage, string name) = Parsed(() => LoomS3Storage.OfObject(url));
         try
         {
             // Some servers show a prefix as an empty object.
-            return name.Length > 0 && storage.LengthOf(name, cancellationToken) > 0;
+            return name.Length > 0 && await storage.GetSizeAsync(name, cancellationToken) > 0;
         }
         catch (FileNotFoundException)
         {

@@ -52,16 +52,14 @@ internal static class RestoreCommand
             string path = parsed.GetValue(file)!;
             using BackupInput input = await BackupInput.OpenAsync(path, session);
             bool dry = parsed.GetValue(dryRun);
+            LoomRestoreOptions restore = new()
+            {
+                RevisionBump = parsed.GetValue(bump),
+                DryRun = dry,
+                Progress = session.Progress.Of("restore"),
+            };
             LoomRestoreReport report = await LocalFiles.RunAsync(() =>
-                LoomBackup.Restore(
-                    input.Storage,
-                    input.Name,
-                    options,
-                    parsed.GetValue(bump),
-                    dry,
-                    session.Progress.Of("restore"),
-                    session.CancellationToken
-                )
+                LoomBackup.RestoreAsync(input.Storage, input.Name, options, restore, session.CancellationToken)
             );
             session.Progress.Clear();
             Write(session.Data, report with { Backup = report.Backup with { Path = path } }, dry);
@@ -72,7 +70,7 @@ internal static class RestoreCommand
                 );
             }
 
-            WarnOfLaterCluster(session, input, report, options);
+            await WarnOfLaterClusterAsync(session, input, report, options);
             Warn(session, report);
             session.Note(dry ? "note: dry run, nothing was written" : Next(report));
             return ExitCode.Ok;
@@ -88,7 +86,7 @@ internal static class RestoreCommand
     }
 
     /// <summary>Only a warning: that cluster may be the one that the other members have just formed of this backup.</summary>
-    private static void WarnOfLaterCluster(
+    private static async Task WarnOfLaterClusterAsync(
         CommandSession session,
         BackupInput input,
         LoomRestoreReport report,
@@ -97,7 +95,8 @@ internal static class RestoreCommand
     {
         try
         {
-            List<LoomBackupFile> beside = BackupListing.Beside(input.Storage, input.Name, session.CancellationToken);
+            BackupSource backup = new GuardedStorage(input.Storage).SourceOf(input.Name);
+            List<LoomBackupFile> beside = await BackupListing.BesideAsync(backup, session.CancellationToken);
             if (
                 report.Revision != report.Backup.Revision
                 && EarlierBackups.From(

@@ -30,8 +30,9 @@ internal static class SaveCommand
             }
 
             (LoomBackupStorage storage, string name) = BackupPlace.OfOne(path);
+            LoomBackupSaveOptions options = new() { EncryptionKeys = keys, Overwrite = parsed.GetValue(force) };
             LoomBackupReport report = await LocalFiles.RunAsync(() =>
-                LoomBackup.SaveAsync(source, storage, name, keys, parsed.GetValue(force), session.CancellationToken)
+                LoomBackup.SaveAsync(source, storage, name, options, session.CancellationToken)
             );
             session.Progress.Clear();
             BackupText.Write(session.Data, report);

@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store.Model;
 using Loom.Store.Replica;
 using Loom.Store.Snapshots;
 using Loom.Store.State;
@@ -10,7 +9,6 @@ namespace Loom.Store.Backups;
 internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
 {
     private readonly LoomOptions options = replica.Options;
-    private string hash = "";
 
     /// <summary>For tests: gets the path of the written file before its test restore.</summary>
     public Action<string>? BeforeTest { get; init; }
@@ -22,52 +20,44 @@ internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
     {
         LoomBackupKeys? keys = BackupSettings.Keys(options);
         cancellationToken.ThrowIfCancellationRequested();
-        own.RemoveParts(cancellationToken);
+        await own.RemovePartsAsync(cancellationToken).ConfigureAwait(false);
 
         using RaftSnapshot snapshot = await replica.CaptureAsync(cancellationToken).ConfigureAwait(false);
         StateHeader header = StateHeader.Decode(snapshot.State.Header.Span);
         BackupName name = own.NameOf(now, header.State.Revision, header.LiveKeys);
-        LoomBackupReport report = await BackupFile
-            .WriteAsync(
-                own.Storage,
-                name.ToString(),
-                keys,
-                overwrite: false,
-                snapshot.State.EstimatedBytes,
-                target => Task.Run(() => Copy(snapshot, target, cancellationToken), cancellationToken),
-                part => Test(part, keys, name.Revision, cancellationToken),
-                cancellationToken
-            )
-            .ConfigureAwait(false);
-        own.Prune(name, cancellationToken);
+        BackupSave save = new(own.Storage, name.ToString())
+        {
+            Keys = keys,
+            IsNameUnique = true,
+            ExpectedBytes = snapshot.State.EstimatedBytes,
+            Fill = target => CopyAsync(snapshot, target, cancellationToken),
+            Test = (part, hash) => TestAsync(part, keys, name.Revision, hash, cancellationToken),
+        };
+        LoomBackupReport report = await save.RunAsync(cancellationToken).ConfigureAwait(false);
+        await own.PruneAsync(name, cancellationToken).ConfigureAwait(false);
         return report;
     }
 
     /// <summary>Ends the capture when it is read, so compaction does not wait for the test restore.</summary>
-    private void Copy(RaftSnapshot snapshot, Stream target, CancellationToken cancellationToken)
+    private static async Task CopyAsync(RaftSnapshot snapshot, Stream target, CancellationToken cancellationToken)
     {
         using BackupWriter writer = new(snapshot);
-        ReadOnlyMemory<byte> last = default;
         while (writer.Next() is { IsEmpty: false } piece)
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            target.Write(piece.Span);
-            last = piece;
+            await target.WriteAsync(piece, cancellationToken).ConfigureAwait(false);
         }
-
-        // The last piece of an archive is its hash.
-        hash = Convert.ToHexStringLower(last.Span);
     }
 
-    private LoomBackupReport Test(
+    private async Task<LoomBackupReport> TestAsync(
         BackupSource part,
         LoomBackupKeys? keys,
         long revision,
+        string hash,
         CancellationToken cancellationToken
     )
     {
         BeforeTest?.Invoke(part.Path);
-        LoomBackupReport report = BackupRehearsal.Run(part, keys, cancellationToken);
+        LoomBackupReport report = await BackupRehearsal.RunAsync(part, keys, cancellationToken).ConfigureAwait(false);
         return (report.Revision.Number, report.Hash) == (revision, hash)
             ? report
             : throw new IOException(

@@ -26,14 +26,16 @@ internal static class BackupSettings
     /// Where the scheduled backups lie. A folder may be on a disk that a member needs. So a backup stops well above the
     /// level at which a member counts as short of disk.
     /// </summary>
-    public static LoomBackupStorage StorageOf(LoomOptions options, Func<string, long>? freeBytes = null) =>
-        options.BackupStorage
-        ?? new BackupFolder(options.BackupDirectory)
-        {
-            IsMadeOnDemand = true,
-            ReserveBytes = 2 * Math.Min(options.MinFreeDiskBytes, long.MaxValue / 4),
-            FreeBytes = freeBytes ?? Posix.FreeBytes,
-        };
+    public static GuardedStorage StorageOf(LoomOptions options, Func<string, long>? freeBytes = null) =>
+        new(
+            options.BackupStorage
+                ?? new BackupFolder(options.BackupDirectory)
+                {
+                    IsMadeOnDemand = true,
+                    ReserveBytes = 2 * Math.Min(options.MinFreeDiskBytes, long.MaxValue / 4),
+                    FreeBytes = freeBytes ?? Posix.FreeBytes,
+                }
+        );
 
     /// <summary>The keys as the file has them now; null: backups are not encrypted.</summary>
     public static LoomBackupKeys? Keys(LoomOptions options) =>

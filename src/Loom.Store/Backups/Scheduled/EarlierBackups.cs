@@ -7,12 +7,12 @@ namespace Loom.Store.Backups;
 internal static class EarlierBackups
 {
     /// <summary>Why this member must not form an empty cluster, with the ways out; null: it may.</summary>
-    public static string? Obstacle(LoomOptions options, CancellationToken cancellationToken)
+    public static async Task<string?> ObstacleAsync(LoomOptions options, CancellationToken cancellationToken)
     {
-        LoomBackupStorage storage = BackupSettings.StorageOf(options);
+        GuardedStorage storage = BackupSettings.StorageOf(options);
         try
         {
-            return Choice(storage, Find(storage, options, cancellationToken), options);
+            return Choice(storage, await FindAsync(storage, options, cancellationToken).ConfigureAwait(false), options);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or LoomException)
         {
@@ -25,14 +25,14 @@ internal static class EarlierBackups
     /// Before the first backup of a cluster that began empty. Its voters may have formed it without knowing this place.
     /// </summary>
     /// <exception cref="IOException">The place holds backups of other clusters, and none of this one.</exception>
-    public static void RequireNone(
-        LoomBackupStorage storage,
+    public static async Task RequireNoneAsync(
+        GuardedStorage storage,
         ulong cluster,
         LoomOptions options,
         CancellationToken cancellationToken
     )
     {
-        List<LoomBackupFile> all = Find(storage, options, cancellationToken);
+        List<LoomBackupFile> all = await FindAsync(storage, options, cancellationToken).ConfigureAwait(false);
 
         // Another member has passed this check. A backup that was saved by hand has not.
         if (
@@ -72,16 +72,16 @@ internal static class EarlierBackups
     public static string Argument(LoomBackupFile file) =>
         file.Path.AsSpan().ContainsAny("?& ") ? $"'{file.Path}'" : file.Path;
 
-    private static List<LoomBackupFile> Find(
-        LoomBackupStorage storage,
+    private static Task<List<LoomBackupFile>> FindAsync(
+        GuardedStorage storage,
         LoomOptions options,
         CancellationToken cancellationToken
-    ) => BackupListing.Identified(storage, BackupSettings.Keys(options), cancellationToken);
+    ) => BackupListing.IdentifiedAsync(storage, BackupSettings.Keys(options), cancellationToken);
 
     private static bool IsIgnored(LoomBackupFile file, LoomOptions options) =>
         options.IgnoreBackupsOf.Any(id => BackupSettings.ClusterId(id) == file.ClusterId);
 
-    private static string? Choice(LoomBackupStorage storage, List<LoomBackupFile> others, LoomOptions options)
+    private static string? Choice(GuardedStorage storage, List<LoomBackupFile> others, LoomOptions options)
     {
         if (BackupListing.Newest([.. others.Where(file => !IsIgnored(file, options))]) is not { } newest)
         {

@@ -1,4 +1,3 @@
-using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Backups;
@@ -7,45 +6,64 @@ namespace Loom.Store.Backups;
 /// The scheduled backups of one member of one cluster. Every other file in the storage is left alone. A member that
 /// begins empty or restored has another cluster id, so its backups never push out those of the cluster before.
 /// </summary>
-internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options, ulong cluster, ILogger log)
+internal sealed class OwnBackups(GuardedStorage storage, LoomOptions options, ulong cluster, ILogger log)
 {
-    public LoomBackupStorage Storage => storage;
+    private const string Suffix = LoomBackupStorage.TemporarySuffix;
+
+    public GuardedStorage Storage => storage;
 
     public BackupName NameOf(DateTimeOffset time, long revision, long keys) =>
         new(options.Name, cluster, time, revision, keys);
 
     /// <summary>Newest first. The revision decides before the time, because a clock can be set back.</summary>
-    public List<BackupName> List(CancellationToken cancellationToken) =>
-        [
-            .. storage
-                .List(cancellationToken)
-                .Where(file =>
-                    file is { Bytes: > 0, IsLink: false }
-                    && IsOwn(file.Name)
-                    && BeginsAsBackup(file.Name, cancellationToken)
-                )
-                .Select(file => BackupName.Parse(file.Name)!)
-                .OrderByDescending(name => name.Revision)
-                .ThenByDescending(name => name.Time),
-        ];
+    public async Task<List<BackupName>> ListAsync(CancellationToken cancellationToken)
+    {
+        List<BackupName> backups = [];
+        List<LoomBackupStorageEntry> files = await storage.ListAsync(cancellationToken).ConfigureAwait(false);
+        foreach (LoomBackupStorageEntry file in files.Where(file => !file.IsLink && IsOwn(file.Name)))
+        {
+            if (
+                file.SizeBytes > 0
+                && !IsCutOff(file, files)
+                && await BeginsAsBackupAsync(file.Name, cancellationToken).ConfigureAwait(false)
+            )
+            {
+                backups.Add(BackupName.Parse(file.Name)!);
+            }
+        }
+
+        return [.. backups.OrderByDescending(name => name.Revision).ThenByDescending(name => name.Time)];
+    }
 
     /// <summary>Deletes what killed backups have left.</summary>
-    public void RemoveParts(CancellationToken cancellationToken)
+    public async Task RemovePartsAsync(CancellationToken cancellationToken)
     {
-        foreach (string name in storage.ListParts(cancellationToken).Where(IsOwn))
+        List<LoomBackupStorageEntry> files = await storage.ListAsync(cancellationToken).ConfigureAwait(false);
+        files.RemoveAll(file => file.IsLink);
+        List<string> uploads = await storage.ListUnfinishedUploadsAsync(cancellationToken).ConfigureAwait(false);
+        foreach (string part in files.Select(file => file.Name).Union(uploads, StringComparer.Ordinal).Where(IsOwnPart))
         {
-            TryDelete(name + BackupPart.Suffix, () => storage.RemovePart(name, cancellationToken));
+            // The part is the only evidence that the published file is cut off, so it is deleted last.
+            LoomBackupStorageEntry? published = files.Find(file => file.Name + Suffix == part);
+            if (
+                published is null
+                || !IsCutOff(published, files)
+                || await TryDeleteCutOffAsync(published, cancellationToken).ConfigureAwait(false)
+            )
+            {
+                _ = await TryDeleteAsync(part, cancellationToken).ConfigureAwait(false);
+            }
         }
     }
 
     /// <summary>Deletes what retention does not keep. Only called after a backup has passed its test.</summary>
     /// <param name="taken">That backup. It stays in any case.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    public void Prune(BackupName taken, CancellationToken cancellationToken)
+    public async Task PruneAsync(BackupName taken, CancellationToken cancellationToken)
     {
         try
         {
-            DeleteOld(taken, cancellationToken);
+            await DeleteOldAsync(taken, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -59,10 +77,44 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
         }
     }
 
-    private void DeleteOld(BackupName taken, CancellationToken cancellationToken)
+    /// <summary>
+    /// Returns whether a file is shorter than the tested part from which it was published. A storage whose publish is not
+    /// atomic leaves such a file when the member is killed during the copy.
+    /// </summary>
+    private static bool IsCutOff(LoomBackupStorageEntry file, List<LoomBackupStorageEntry> files)
     {
+        string part = file.Name + Suffix;
+        return files.Exists(other => other.Name == part && other.SizeBytes > file.SizeBytes);
+    }
+
+    /// <summary>Returns false if the file may still be there as a backup that is cut off. A file of another program stays.</summary>
+    private async Task<bool> TryDeleteCutOffAsync(LoomBackupStorageEntry file, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (
+                file.SizeBytes > 0
+                && await BackupFile.IdentifyAsync(storage, file.Name, cancellationToken).ConfigureAwait(false)
+                    is { IsBackup: false }
+            )
+            {
+                return true;
+            }
+        }
+        catch (Exception exception) when (BackupFile.IsOfOneFile(exception))
+        {
+            return false;
+        }
+
+        return await TryDeleteAsync(file.Name, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task DeleteOldAsync(BackupName taken, CancellationToken cancellationToken)
+    {
+        List<BackupName> all = await ListAsync(cancellationToken).ConfigureAwait(false);
+
         // A higher revision is of a history that the cluster has lost. It may be the last copy, and must push no backup out.
-        List<BackupName> all = List(cancellationToken).FindAll(name => name.Revision <= taken.Revision);
+        all.RemoveAll(name => name.Revision > taken.Revision);
         IEnumerable<BackupName> daily = all.DistinctBy(name => name.Time.UtcDateTime.Date).Take(options.BackupKeepDays);
 
         // After all keys were deleted by mistake, empty backups must not push the last full one out.
@@ -70,7 +122,7 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
         foreach (BackupName old in all.Skip(options.BackupKeep).Except(daily).Except(filled).Reverse())
         {
             string name = old.ToString();
-            if (name != taken.ToString() && TryDelete(name, () => storage.Delete(name, cancellationToken)))
+            if (name != taken.ToString() && await TryDeleteAsync(name, cancellationToken).ConfigureAwait(false))
             {
                 log.LogInformation(
                     BackupEvents.BackupDeleted,
@@ -82,11 +134,11 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
     }
 
     /// <summary>A file that cannot be read is not counted, and so not deleted.</summary>
-    private bool BeginsAsBackup(string name, CancellationToken cancellationToken)
+    private async Task<bool> BeginsAsBackupAsync(string name, CancellationToken cancellationToken)
     {
         try
         {
-            return BackupFile.BeginsAsBackup(storage, name, out _, cancellationToken);
+            return (await BackupFile.IdentifyAsync(storage, name, cancellationToken).ConfigureAwait(false)).IsBackup;
         }
         catch (Exception exception) when (BackupFile.IsOfOneFile(exception))
         {
@@ -97,11 +149,14 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
     private bool IsOwn(string file) =>
         BackupName.Parse(file) is { } name && name.Member == options.Name && name.Cluster == cluster;
 
-    private bool TryDelete(string name, Action delete)
+    private bool IsOwnPart(string file) =>
+        file.EndsWith(Suffix, StringComparison.Ordinal) && IsOwn(file[..^Suffix.Length]);
+
+    private async Task<bool> TryDeleteAsync(string name, CancellationToken cancellationToken)
     {
         try
         {
-            delete();
+            await storage.DeleteAsync(name, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (Exception exception) when (BackupFile.IsOfOneFile(exception))

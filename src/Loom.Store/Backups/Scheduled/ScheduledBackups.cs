@@ -24,7 +24,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
 
     private readonly StoreReplica replica;
     private readonly LoomOptions options;
-    private readonly LoomBackupStorage storage;
+    private readonly GuardedStorage storage;
     private readonly BackupTimes times;
     private readonly TimeProvider time;
     private readonly ILogger log;
@@ -110,7 +110,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
             try
             {
                 Volatile.Write(ref attemptBegan, time.GetUtcNow().UtcTicks);
-                last ??= Recall(own, stop);
+                last ??= await RecallAsync(own, stop).ConfigureAwait(false);
                 Volatile.Write(ref attemptBegan, 0);
                 await WaitUntilDueAsync(last, stop).ConfigureAwait(false);
                 Volatile.Write(ref attemptBegan, time.GetUtcNow().UtcTicks);
@@ -154,10 +154,11 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     }
 
     /// <summary>The newest backup in the storage. A time in the future would silence the alert on its age.</summary>
-    private BackupName? Recall(OwnBackups own, CancellationToken stop)
+    private async Task<BackupName?> RecallAsync(OwnBackups own, CancellationToken stop)
     {
         DateTimeOffset now = time.GetUtcNow();
-        BackupName? last = own.List(stop).Where(name => name.Time <= now).MaxBy(name => name.Time);
+        List<BackupName> backups = await own.ListAsync(stop).ConfigureAwait(false);
+        BackupName? last = backups.Where(name => name.Time <= now).MaxBy(name => name.Time);
         Volatile.Write(ref lastSuccess, last?.Time.ToUnixTimeSeconds() ?? 0);
         return newest = last;
     }
@@ -190,7 +191,9 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         StateGeneration state = replica.Machine.ServingKeys;
         if (newest is null && state.Epoch == 0)
         {
-            EarlierBackups.RequireNone(storage, replica.Status.Raft.ClusterId, options, stop);
+            await EarlierBackups
+                .RequireNoneAsync(storage, replica.Status.Raft.ClusterId, options, stop)
+                .ConfigureAwait(false);
         }
 
         long first = MachineState.Initial.Revision;

@@ -1,0 +1,175 @@
+using Loom.Raft;
+using Loom.Store.Snapshots;
+
+namespace Loom.Store.Backups;
+
+/// <summary>
+/// Saves one backup: writes NAME.part, tests it, and only then publishes it as NAME. A storage's word is not taken for
+/// anything that can be checked, because retention deletes older backups after a success.
+/// </summary>
+/// <param name="storage">Where the backup is saved.</param>
+/// <param name="name">Its final name.</param>
+internal sealed class BackupSave(GuardedStorage storage, string name)
+{
+    private readonly string part = name + LoomBackupStorage.TemporarySuffix;
+
+    // True once this save may have put a file under the final name, and no earlier file can be there.
+    private bool removesNameOnFailure;
+
+    /// <summary>The newest of these keys encrypts the backup. Without keys it is not encrypted.</summary>
+    public LoomBackupKeys? Keys { get; init; }
+
+    /// <summary>Whether a file of that name may be replaced.</summary>
+    public bool Overwrite { get; init; }
+
+    /// <summary>Whether no other process uses this name, so that whatever a failed publish leaves there may be deleted.</summary>
+    public bool IsNameUnique { get; init; }
+
+    /// <summary>The approximate size of the backup, or 0 if that is unknown.</summary>
+    public long ExpectedBytes { get; init; }
+
+    /// <summary>Writes the archive to the stream.</summary>
+    public required Func<Stream, Task> Fill { get; init; }
+
+    /// <summary>Reads the temporary file back, and throws if it is no good backup. It gets the hash of the archive that was sent.</summary>
+    public required Func<BackupSource, string, Task<LoomBackupReport>> Test { get; init; }
+
+    /// <summary>Saves the backup. After a failure or a cancellation, it removes what it has written.</summary>
+    public async Task<LoomBackupReport> RunAsync(CancellationToken cancellationToken)
+    {
+        if (!storage.TryReserve(name))
+        {
+            throw new IOException($"Another backup is being saved as {storage.PathOf(name)}. Choose another name.");
+        }
+
+        try
+        {
+            await storage.RequireFreeAsync(name, Overwrite, cancellationToken).ConfigureAwait(false);
+            return await SaveOrCleanUpAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            storage.Release(name);
+        }
+    }
+
+    private async Task<LoomBackupReport> SaveOrCleanUpAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            string hash = await WriteAsync(cancellationToken).ConfigureAwait(false);
+            LoomBackupReport report = await Test(storage.SourceOf(part), hash).ConfigureAwait(false);
+            await PublishAsync(report, cancellationToken).ConfigureAwait(false);
+            return report with { Path = storage.PathOf(name) };
+        }
+        catch (Exception exception)
+        {
+            // If a bad file keeps the final name, the part stays too: it lets OwnBackups see that the file is cut off.
+            bool removesName =
+                removesNameOnFailure && exception is not LoomException { Code: LoomErrorCode.TargetExists };
+            if (!removesName || await storage.TryCleanUpAsync(name).ConfigureAwait(false))
+            {
+                _ = await storage.TryCleanUpAsync(part).ConfigureAwait(false);
+            }
+
+            throw;
+        }
+    }
+
+    /// <returns>The hash of the archive, which is its last bytes.</returns>
+    private async Task<string> WriteAsync(CancellationToken cancellationToken)
+    {
+        byte[] hash = new byte[BackupArchive.DigestBytes];
+        async Task FillAsync(Stream upload)
+        {
+            using EncryptingStream? encrypting = EncryptingStream.Create(upload, Keys);
+            using TailRecorder archive = new(encrypting ?? upload, hash);
+            await Fill(archive).ConfigureAwait(false);
+            if (encrypting is not null)
+            {
+                await encrypting.CompleteAsync(cancellationToken).ConfigureAwait(false);
+            }
+        }
+
+        await storage.WriteAsync(part, ExpectedBytes, FillAsync, cancellationToken).ConfigureAwait(false);
+        return Convert.ToHexStringLower(hash);
+    }
+
+    private async Task PublishAsync(LoomBackupReport tested, CancellationToken cancellationToken)
+    {
+        if (storage.IsFolder)
+        {
+            await storage.PublishAsync(part, name, Overwrite, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        // The name was free before the upload, which may have taken minutes.
+        await storage.RequireFreeAsync(name, Overwrite, cancellationToken).ConfigureAwait(false);
+        bool replaces = Overwrite && await storage.ExistsAsync(name, cancellationToken).ConfigureAwait(false);
+        removesNameOnFailure = IsNameUnique;
+        await storage.PublishAsync(part, name, Overwrite, cancellationToken).ConfigureAwait(false);
+
+        // What a faulty storage has left in place of a replaced backup may still be that backup, so it is never deleted.
+        removesNameOnFailure = !replaces;
+        try
+        {
+            await RequireSameContentAsync(tested, cancellationToken).ConfigureAwait(false);
+            _ = await storage.TryCleanUpAsync(part).ConfigureAwait(false);
+            await RequireListedAsync(tested, cancellationToken).ConfigureAwait(false);
+        }
+        catch (IOException exception) when (replaces)
+        {
+            throw new IOException(
+                $"{storage.PathOf(name)} may have been replaced, and the result is not confirmed. Test it before you rely on it. {exception.Message}",
+                exception
+            );
+        }
+    }
+
+    private async Task RequireSameContentAsync(LoomBackupReport tested, CancellationToken cancellationToken)
+    {
+        string problem = $"The storage has published {name} with other content than was tested. Check the storage.";
+        string hash;
+        try
+        {
+            hash = await BackupFile
+                .ReadHashAsync(storage.SourceOf(name), Keys, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (RaftException exception)
+        {
+            throw new IOException(problem, exception);
+        }
+
+        if (hash != tested.Hash)
+        {
+            throw new IOException(problem);
+        }
+    }
+
+    /// <summary>Retention and the check for an earlier cluster rely on the listing, so a backup that it lacks is no success.</summary>
+    private async Task RequireListedAsync(LoomBackupReport tested, CancellationToken cancellationToken)
+    {
+        List<LoomBackupStorageEntry> entries = await storage.ListAsync(cancellationToken).ConfigureAwait(false);
+        if (!entries.Exists(entry => entry.Name == name && entry.SizeBytes == tested.SizeBytes))
+        {
+            throw new IOException(
+                $"The storage has published {name} with {tested.SizeBytes} bytes, but does not list it with that name and size. Check the storage's listing."
+            );
+        }
+    }
+
+    /// <summary>Passes bytes on, and keeps the last ones in <paramref name="tail"/>.</summary>
+    private sealed class TailRecorder(Stream target, byte[] tail) : AsyncForwardStream
+    {
+        public override bool CanWrite => true;
+
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            int count = Math.Min(buffer.Length, tail.Length);
+            tail.AsSpan(count).CopyTo(tail);
+            buffer.Span[^count..].CopyTo(tail.AsSpan(tail.Length - count));
+            return target.WriteAsync(buffer, cancellationToken);
+        }
+    }
+}
