@@ -46,13 +46,19 @@ public interface ILoomMaintenance
     Task<Alarm?> DisarmAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Opens a stream with a backup of all that this replica has applied, at one revision, while writes go on. It works
-    /// without a quorum. To include every write that was acknowledged so far, call
-    /// <see cref="ILoomStore.ReadBarrierAsync"/> first.
+    /// Opens a backup of everything that this member has applied, at one revision, while the member keeps serving. Pass the
+    /// stream to <c>LoomBackup.SaveAsync</c>, which stores and verifies it.
     /// </summary>
-    /// <returns>The backup. Read it to its end and dispose of it. <c>LoomBackup</c> saves and verifies such a
-    /// stream.</returns>
-    /// <exception cref="LoomException">Overloaded: two backups of this replica are already open. </exception>
+    /// <remarks>
+    /// It works without a quorum, so the backup may lack the newest writes. To include every acknowledged write, call
+    /// <see cref="ILoomStore.ReadBarrierAsync"/> first.
+    /// </remarks>
+    /// <param name="cancellationToken">Cancels the opening, and not the later reads.</param>
+    /// <returns>
+    /// A forward-only stream that produces the backup while it is read. Read it to its end within ten minutes and dispose of
+    /// it, because it keeps compaction from freeing history.
+    /// </returns>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.Overloaded"/> if two backups of this member are open already.</exception>
     Task<Stream> OpenBackupAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Raises or disarms an alarm, as the one call of etcd's API does.</summary>

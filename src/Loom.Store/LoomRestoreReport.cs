@@ -2,40 +2,40 @@ using Loom.Raft;
 
 namespace Loom.Administration;
 
-/// <summary>What a restore did, or would do.</summary>
+/// <summary>Describes what a restore did or, in a dry run, would do.</summary>
 public sealed record LoomRestoreReport
 {
-    /// <summary>The backup.</summary>
+    /// <summary>The backup that was restored.</summary>
     public required LoomBackupReport Backup { get; init; }
 
-    /// <summary>Where the member's data is.</summary>
+    /// <summary>The data directory of the restored member.</summary>
     public required string DataDirectory { get; init; }
 
-    /// <summary>The member.</summary>
-    public required string Name { get; init; }
+    /// <summary>The name of the restored member.</summary>
+    public required string MemberName { get; init; }
 
     /// <summary>The members of the new cluster, as the options of the restore list them.</summary>
     public IReadOnlyList<LoomMember> Members => LoomMember.AllOf(Configuration);
 
     internal Configuration Configuration { get; init; } = Configuration.Empty;
 
-    /// <summary>Revision with which it begins.</summary>
+    /// <summary>The revision at which the new cluster starts: the backup's revision plus the revision bump.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>Its compacted revision, -1: never compacted.</summary>
+    /// <summary>The revision up to which the new cluster's history is compacted, or -1 if it is not.</summary>
     public required Revision CompactRevision { get; init; }
 
-    /// <summary>Its epoch.</summary>
+    /// <summary>The epoch of the new cluster, which is one higher than the backup's.</summary>
     public required long Epoch { get; init; }
 
-    /// <summary>Records in it.</summary>
-    public required long Records { get; init; }
+    /// <summary>The number of versions of keys that the new cluster stores. After a revision bump, that is one for each key.</summary>
+    public required long RecordCount { get; init; }
 
     /// <summary>
-    /// The new cluster has the token of the backup's cluster. Then the old members must stay stopped: a member that is
+    /// Whether the new cluster has the same cluster token as the backup's cluster. If so, the old members must stay stopped: a member that is
     /// started with an empty directory cannot always tell the two clusters apart.
     /// </summary>
-    public bool HasOldToken { get; init; }
+    public bool ReusesClusterToken { get; init; }
 
     /// <summary>
     /// The settings that the new cluster keeps of the backup. At its first start, a value on which the options of all voters
@@ -48,14 +48,14 @@ public sealed record LoomRestoreReport
     /// <summary>What the operator may not expect of the new cluster.</summary>
     internal IEnumerable<string> Warnings()
     {
-        if (Backup.Keys == 0)
+        if (Backup.KeyCount == 0)
         {
             yield return "the backup holds no key, so the new cluster is empty";
         }
 
-        if (Backup.LostValues > 0)
+        if (Backup.LostValueCount > 0)
         {
-            yield return $"{Backup.LostValues} keys have no value, because no member had a good copy. Run loom doctor, which names them. An older backup may have them";
+            yield return $"{Backup.LostValueCount} keys have no value, because no member had a good copy. Run loom doctor, which names them. An older backup may have them";
         }
 
         if (Backup.Configuration.Goal == PlacementGoal.TwoDatacenters && Configuration.Goal == PlacementGoal.Majority)

@@ -30,8 +30,9 @@ internal static class SaveCommand
             }
 
             (LoomBackupStorage storage, string name) = BackupPlace.OfOne(path);
+            LoomBackupSaveOptions options = new() { EncryptionKeys = keys, Overwrite = parsed.GetValue(force) };
             LoomBackupReport report = await LocalFiles.RunAsync(() =>
-                LoomBackup.SaveAsync(source, storage, name, keys, parsed.GetValue(force), session.CancellationToken)
+                LoomBackup.SaveAsync(source, storage, name, options, session.CancellationToken)
             );
             session.Progress.Clear();
             BackupText.Write(session.Data, report);
@@ -42,7 +43,7 @@ internal static class SaveCommand
     /// <summary>A script that saves the backups of an emptied cluster must not go on as if all were well.</summary>
     private static int ExitOf(LoomBackupReport report, CommandSession session)
     {
-        if (report.Keys > 0)
+        if (report.KeyCount > 0)
         {
             return BackupText.WarnOfLostValues(report, session);
         }
@@ -73,7 +74,7 @@ internal static class SaveCommand
             );
         }
 
-        session.Note($"note: wrote revision {report.Revision} with {report.Keys} keys, hash {report.Hash}");
+        session.Note($"note: wrote revision {report.Revision} with {report.KeyCount} keys, hash {report.Hash}");
         return report;
     }
 }
