@@ -111,7 +111,7 @@ class Packages(Case):
 
             await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = "data" });
             await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
-            Console.WriteLine("written at " + await hold.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray()));"""
+            Console.WriteLine("written at " + await hold.Fenced.PutAsync("a"u8.ToArray(), "1"u8.ToArray()));"""
         )
         self.write_project(project, "Microsoft.NET.Sdk", "Exe", ["Loom.Store"])
         self.assertIn("written at 3", run("dotnet", "run", cwd=project, env=QUICK))

@@ -15,9 +15,9 @@ app.MapHealthChecks("/readyz");
 Provisioning provisioning = app.Services.GetRequiredService<Provisioning>();
 app.MapPut("/clusters/{name}", provisioning.CreateAsync);
 app.MapGet("/clusters", (CancellationToken ct) =>
-    provisioning.Clusters.All().ReadAsync(ct).ToDictionaryAsync(record => record.Key, record => record.Value, null, ct)
+    provisioning.Clusters.All().ToDictionaryAsync(record => record.Key, record => record.Value, null, ct)
 );
 app.MapGet("/tasks", (CancellationToken ct) =>
-    provisioning.Tasks.All().ReadAsync(ct).Select(record => record.Value).ToArrayAsync(ct)
+    provisioning.Tasks.All().Select(record => record.Value).ToArrayAsync(ct)
 );
 app.Run();

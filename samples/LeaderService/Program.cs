@@ -15,6 +15,6 @@ builder.Services.AddSingleton(services => new LoomMap<long, Invoice>(
 WebApplication app = builder.Build();
 app.MapHealthChecks("/readyz");
 app.MapGet("/invoices", (LoomMap<long, Invoice> invoices, CancellationToken ct) =>
-    invoices.All().ReadAsync(ct).Select(record => record.Value).ToArrayAsync(ct)
+    invoices.All().Select(record => record.Value).ToArrayAsync(ct)
 );
 app.Run();

@@ -43,7 +43,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         Wire.AuthenticateResponse response = await Credentials
             .AuthenticateAsync(calls.Core.Runner, calls.Begin(CallKind.Read, cancellationToken), user, password)
             .ConfigureAwait(false);
-        return new AuthToken(calls.See(response.Header.Revision), response.Token);
+        return new AuthToken { Revision = calls.See(response.Header.Revision), Text = response.Token };
     }
 
     /// <summary>The server takes the address of the client for the origin.</summary>
@@ -103,7 +103,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         ReadAsync(
             new Wire.AuthUserGetRequest { Name = name },
             static (server, sent, options) => Of(server).UserGetAsync(sent, options),
-            response => new AuthNames(calls.See(response.Header.Revision), [.. response.Roles]),
+            response => new AuthNames { Revision = calls.See(response.Header.Revision), Names = [.. response.Roles] },
             cancellationToken
         );
 
@@ -111,7 +111,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         ReadAsync(
             new Wire.AuthUserListRequest(),
             static (server, sent, options) => Of(server).UserListAsync(sent, options),
-            response => new AuthNames(calls.See(response.Header.Revision), [.. response.Users]),
+            response => new AuthNames { Revision = calls.See(response.Header.Revision), Names = [.. response.Users] },
             cancellationToken
         );
 
@@ -160,7 +160,11 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         ReadAsync(
             new Wire.AuthRoleGetRequest { Role = name },
             static (server, sent, options) => Of(server).RoleGetAsync(sent, options),
-            response => new AuthPermissions(calls.See(response.Header.Revision), [.. response.Perm.Select(Translate)]),
+            response => new AuthPermissions
+            {
+                Revision = calls.See(response.Header.Revision),
+                Permissions = [.. response.Perm.Select(Translate)],
+            },
             cancellationToken
         );
 
@@ -168,7 +172,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         ReadAsync(
             new Wire.AuthRoleListRequest(),
             static (server, sent, options) => Of(server).RoleListAsync(sent, options),
-            response => new AuthNames(calls.See(response.Header.Revision), [.. response.Roles]),
+            response => new AuthNames { Revision = calls.See(response.Header.Revision), Names = [.. response.Roles] },
             cancellationToken
         );
 

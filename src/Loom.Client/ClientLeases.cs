@@ -1,4 +1,3 @@
-using System.Diagnostics.Metrics;
 using Loom.Client.Calls;
 using Loom.Client.Protos;
 using Loom.Store.Model;
@@ -7,45 +6,45 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.Client;
 
 /// <summary>The calls of <see cref="ILoomLeases"/> through a server. A lease belongs to the cluster, so any server renews it.</summary>
-internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases, IStorePart
+internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
 {
-    public object Shared => calls.Core;
-
-    public StoreHistory History => calls.Core.Servers.History;
-
-    public Meter Meter => calls.Core.Meter;
-
-    public async ValueTask<LeaseGrant> GrantAsync(
+    public async Task<LeaseGrant> GrantAsync(
         TimeSpan timeToLive,
-        long id = 0,
+        LeaseId id = default,
         CancellationToken cancellationToken = default
     )
     {
         // Drawn here, so that each attempt names the same lease.
         Wire.LeaseGrantRequest grant = new()
         {
-            ID = id != 0 ? id : LeaseIds.Draw(),
+            ID = id != LeaseId.None ? id.Number : LeaseIds.Draw(),
             TTL = (long)Math.Ceiling(timeToLive.TotalSeconds),
         };
         WriteResponse response = await calls
             .WriteAsync(new() { Grant = grant }, cancellationToken)
             .ConfigureAwait(false);
-        return new LeaseGrant(new Revision(response.Revision), grant.ID, TimeSpan.FromSeconds(response.GrantedSeconds));
+        return new LeaseGrant(
+            new Revision(response.Revision),
+            new LeaseId(grant.ID),
+            TimeSpan.FromSeconds(response.GrantedSeconds)
+        );
     }
 
-    public async ValueTask<Revision> RevokeAsync(long id, CancellationToken cancellationToken = default) =>
+    public async Task<Revision> RevokeAsync(LeaseId id, CancellationToken cancellationToken = default) =>
         new(
             (
-                await calls.WriteAsync(new() { Revoke = new() { ID = id } }, cancellationToken).ConfigureAwait(false)
+                await calls
+                    .WriteAsync(new() { Revoke = new() { ID = id.Number } }, cancellationToken)
+                    .ConfigureAwait(false)
             ).Revision
         );
 
-    public async ValueTask<LeaseRenewal> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
+    public async Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default)
     {
         Wire.LeaseKeepAliveResponse response = await calls
             .CallAsync(
                 CallKind.Renewal,
-                new Wire.LeaseKeepAliveRequest { ID = id },
+                new Wire.LeaseKeepAliveRequest { ID = id.Number },
                 static (server, request, options) => server.Data.RenewAsync(request, options),
                 cancellationToken
             )
@@ -53,16 +52,16 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases, IStorePart
         return new LeaseRenewal(calls.See(response.Header.Revision), id, TimeSpan.FromSeconds(response.TTL));
     }
 
-    public async ValueTask<LeaseState> GetAsync(
-        long id,
-        bool keys = false,
+    public async Task<LeaseState> GetAsync(
+        LeaseId id,
+        bool includeKeys = false,
         CancellationToken cancellationToken = default
     )
     {
         Wire.LeaseTimeToLiveResponse response = await calls
             .CallAsync(
                 CallKind.Read,
-                new Wire.LeaseTimeToLiveRequest { ID = id, Keys = keys },
+                new Wire.LeaseTimeToLiveRequest { ID = id.Number, Keys = includeKeys },
                 static (server, request, options) =>
                     new Wire.Lease.LeaseClient(server.Invoker).LeaseTimeToLiveAsync(request, options),
                 cancellationToken
@@ -79,7 +78,7 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases, IStorePart
         };
     }
 
-    public async ValueTask<LeaseList> ListAsync(CancellationToken cancellationToken = default)
+    public async Task<LeaseList> ListAsync(CancellationToken cancellationToken = default)
     {
         Wire.LeaseLeasesResponse response = await calls
             .CallAsync(
@@ -90,6 +89,9 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases, IStorePart
                 cancellationToken
             )
             .ConfigureAwait(false);
-        return new LeaseList(calls.See(response.Header.Revision), [.. response.Leases.Select(lease => lease.ID)]);
+        return new LeaseList(
+            calls.See(response.Header.Revision),
+            [.. response.Leases.Select(lease => new LeaseId(lease.ID))]
+        );
     }
 }

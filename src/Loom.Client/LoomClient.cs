@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Loom.Client;
@@ -18,14 +19,12 @@ namespace Loom;
 /// Safe from any thread.
 /// </summary>
 /// <remarks>
-/// A write is applied once, also when the client repeats it at another server. Writes of one key keep the order of
-/// their calls. But await a commit before you write its keys again, and an update or a put with a time to live before you
-/// write bytes there. Each read sees all that the client has written or read before, also a local one.
+/// A write is applied once, also when the client repeats it at another server. Each read sees all that the client has written or read before, also a local one.
 /// The client follows its cluster through a restore. Its watches, locks and running calls then end with NewEpoch.
 /// A call fails with NoQuorum if no server is reached within <see cref="LoomClientOptions.RequestTimeout"/>.
 /// The calls of an operator are on a replica (<c>ILoomReplica</c>), and in the command <c>loom</c>.
 /// </remarks>
-public sealed class LoomClient : ILoomStore, IStoreView
+public sealed class LoomClient : ILoomStore
 {
     private readonly CallerCalls calls;
 
@@ -72,17 +71,23 @@ public sealed class LoomClient : ILoomStore, IStoreView
     /// <summary>For tests, and for calls of other services.</summary>
     internal CallerCalls Calls => calls;
 
-    object IStoreView.Shared => calls.Core;
+    object ILoomStore.Shared => calls.Core;
 
-    StoreHistory IStoreView.History => calls.Core.Servers.History;
+    StoreHistory ILoomStore.History => calls.Core.Servers.History;
 
-    bool IStoreView.IsView => calls.IsView;
+    long ILoomStore.ClusterTime => 0;
+
+    bool ILoomStore.IsView => calls.IsView;
+
+    Meter? ILoomStore.Meter => calls.Core.Meter;
+
+    ILoomStore ILoomKeys.Unfenced => this;
 
     /// <inheritdoc/>
-    public async ValueTask<Revision> PutAsync(
+    public async Task<Revision> PutAsync(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,
-        long lease = 0,
+        LeaseId lease = default,
         CancellationToken cancellationToken = default
     ) =>
         (
@@ -90,7 +95,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
         ).Revision;
 
     /// <inheritdoc/>
-    public async ValueTask<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)
+    public async Task<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(put);
         TransactionReads.ThrowIfInside(this);
@@ -102,10 +107,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
     }
 
     /// <inheritdoc/>
-    public async ValueTask<DeleteResult> DeleteAsync(
-        DeleteOperation delete,
-        CancellationToken cancellationToken = default
-    )
+    public async Task<DeleteResult> DeleteAsync(DeleteOperation delete, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(delete);
         TransactionReads.ThrowIfInside(this);
@@ -116,12 +118,12 @@ public sealed class LoomClient : ILoomStore, IStoreView
     }
 
     /// <inheritdoc/>
-    public ValueTask<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+    public Task<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default) =>
         DeleteAsync(new DeleteOperation(range), cancellationToken);
 
     /// <inheritdoc/>
     /// <remarks>Through a client, transactions are nested at most 40 deep.</remarks>
-    public async ValueTask<TransactionResult> TransactAsync(
+    public async Task<TransactionResult> TransactAsync(
         Transaction transaction,
         ReadConsistency? readOnlyConsistency = null,
         CancellationToken cancellationToken = default
@@ -293,7 +295,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
         if (identity.Token is null && identity != LoomIdentity.Anonymous)
         {
             throw new ArgumentException(
-                "A server accepts no user's name from a client without proof. Use LoomIdentity.OfToken.",
+                "A server accepts no user's name from a client without proof. Use LoomIdentity.FromToken.",
                 nameof(identity)
             );
         }
@@ -307,7 +309,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
     public ValueTask DisposeAsync() => calls.IsView ? ValueTask.CompletedTask : calls.Core.DisposeAsync();
 
     // A client does not know when rights change. The server checks each write all the same.
-    (string Name, long Rights)? IStoreView.FindUser() => calls.Credentials.Token is { } token ? (token, 0) : null;
+    (string Name, long Rights)? ILoomStore.FindUser() => calls.Credentials.Token is { } token ? (token, 0) : null;
 
     private static void ThrowIf(RequestError? error)
     {

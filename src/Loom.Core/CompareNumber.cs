@@ -44,5 +44,11 @@ public readonly struct CompareNumber
     /// <summary>Greater than a revision.</summary>
     public static Compare operator >(CompareNumber left, Revision right) => left > right.Number;
 
+    /// <summary>The key has this lease.</summary>
+    public static Compare operator ==(CompareNumber left, LeaseId right) => left == right.Number;
+
+    /// <summary>The key does not have this lease.</summary>
+    public static Compare operator !=(CompareNumber left, LeaseId right) => left != right.Number;
+
     private Compare With(CompareOperator result, long number) => new(range, target, result, number);
 }

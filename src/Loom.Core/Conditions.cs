@@ -3,7 +3,7 @@ using System.Text;
 namespace Loom.LowLevel;
 
 /// <summary>
-/// Conditions of transactions: <c>t => t.When(Conditions.ModRevision(key) == pair.ModRevision)</c>.
+/// Writes the conditions for <c>TransactAsync</c>, as in <c>When(Conditions.ModRevision(key) == pair.ModRevision)</c>.
 /// A key that does not exist has version, revisions and lease 0; it fails every condition on its value.
 /// </summary>
 public static class Conditions

@@ -1,49 +1,62 @@
 namespace Loom;
 
 /// <summary>
-/// The reads and writes of keys. A store has them, and so has a <see cref="FencedStore"/>, whose writes also need its
-/// lock. Durability, visibility and errors are those of <see cref="ILoomStore"/>.
+/// Reads and writes keys. A store implements it, and so does a <see cref="FencedStore"/>, whose writes also require
+/// that its lock is still held. The methods here work on bytes. <c>LoomStoreExtensions</c> adds those with
+/// string keys and typed values.
 /// </summary>
+/// <remarks>Durability, order and errors are described at <see cref="ILoomStore"/>. Only Loom implements this interface.</remarks>
 public interface ILoomKeys
 {
-    /// <summary>
-    /// Puts a value; returns its revision. With a lease the key is deleted when it ends (<see cref="ILoomStore.Leases"/>); 0, the
-    /// default: none. One that does not exist is refused (LeaseNotFound).
-    /// </summary>
-    ValueTask<Revision> PutAsync(
+    /// <summary>The store itself, or the one behind a fence. Reads and leases go there, because they need no fence.</summary>
+    internal ILoomStore Unfenced { get; }
+
+    /// <summary>Stores bytes under a key, and replaces any value that the key has.</summary>
+    /// <param name="key">The key. It must not be empty.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="lease">A lease whose end deletes the key. By default the key stays until it is deleted.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <returns>The revision of the write.</returns>
+    /// <exception cref="LoomException">LeaseNotFound, if the lease has ended. RequestTooLarge, above 1.5 MiB by default.</exception>
+    Task<Revision> PutAsync(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,
-        long lease = 0,
+        LeaseId lease = default,
         CancellationToken cancellationToken = default
     );
 
-    /// <summary>Put with every option; the response may hold the previous pair.</summary>
-    ValueTask<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default);
+    /// <summary>Stores bytes with the options of etcd's Put, such as returning the previous value.</summary>
+    Task<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default);
 
-    /// <summary>Deletes a key or range; the response says how many and, if asked, which.</summary>
-    ValueTask<DeleteResult> DeleteAsync(DeleteOperation delete, CancellationToken cancellationToken = default);
+    /// <summary>Deletes a range of keys with the options of etcd's DeleteRange, such as returning what was deleted.</summary>
+    Task<DeleteResult> DeleteAsync(DeleteOperation delete, CancellationToken cancellationToken = default);
 
-    /// <summary>Deletes a key or range.</summary>
-    ValueTask<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default);
+    /// <summary>Deletes all keys of a range at one revision, for example <c>KeyRange.Prefix("cache/")</c>.</summary>
+    Task<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Runs a transaction. A read-only one takes no log entry and reads with the given consistency (default
-    /// Linearizable). To build a transaction from what it reads, use <c>CommitAsync</c>.
+    /// Sends one transaction in etcd's form: conditions, and the operations for when they hold and for when they do not.
+    /// It is not retried, so check <see cref="TransactionResult.Succeeded"/>. To read values and then decide what to
+    /// write, use <c>CommitAsync</c>.
     /// </summary>
-    ValueTask<TransactionResult> TransactAsync(
+    /// <param name="transaction">The conditions and both branches.</param>
+    /// <param name="readOnlyConsistency">How fresh a transaction that only reads must be. The default is linearizable.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    Task<TransactionResult> TransactAsync(
         Transaction transaction,
         ReadConsistency? readOnlyConsistency = null,
         CancellationToken cancellationToken = default
     );
 
-    /// <summary>Reads with the given consistency.</summary>
+    /// <summary>Reads a key with its bytes and revisions, as fresh as <paramref name="consistency"/> asks.</summary>
+    /// <returns>The key and its value, or null if the key does not exist.</returns>
     ValueTask<KeyValue?> GetAsync(
         ReadOnlyMemory<byte> key,
         ReadConsistency consistency,
         CancellationToken cancellationToken = default
     );
 
-    /// <summary>Range with the given consistency.</summary>
+    /// <summary>Reads the keys of a range at one revision, as fresh as <paramref name="consistency"/> asks.</summary>
     ValueTask<RangeResult> RangeAsync(
         RangeQuery query,
         ReadConsistency consistency,

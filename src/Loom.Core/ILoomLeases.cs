@@ -1,57 +1,56 @@
 namespace Loom;
 
 /// <summary>
-/// Leases, as etcd's: a key that is put with a lease is deleted when the lease ends, by revocation or because it was
-/// not renewed in time. Safe from any thread. Cancelling a call stops the waiting, not the write.
+/// Leases, as in etcd. Keys that are put with a lease are deleted together when it is revoked, or when it is not renewed
+/// in time. So a server can publish a key that disappears when the server dies. If a key only has to expire, put it
+/// with a time to live instead. Safe from any thread.
 /// </summary>
 /// <remarks>
-/// Time: a lease's time is <em>cluster time</em>, which the leader stamps into the log and no clock of a member can
-/// move. It runs at most at real speed, and only while a leader with a quorum runs it. So a lease never ends before its
-/// time to live has passed since the leader took its last renewal into the log, so never earlier than since that call,
-/// whatever member leads, restarts, pauses or sets its date. That holds while the leader's clock is at most 10 % fast.
-/// For that margin, a lease lives a tenth longer than its time to live. It also lives longer by the time without a leader,
-/// and by up to a second (at most a tenth of its time) for each change of leader. It ends within about half a second of being due.
-/// Durability: a grant, renewal or revocation that returned is flushed on a majority of voters and applied here.
-/// Errors: <see cref="LoomException"/>; its <see cref="LoomException.Outcome"/> says what is known.
-/// Later versions may add members to this interface.
+/// <para>A lease never expires early, whichever member leads, restarts, pauses or sets its date. It expires late: a
+/// lease of 100 seconds lasts about 110, because Loom allows for a leader whose clock runs up to 10 % fast. Nothing
+/// expires while the cluster has no leader, and each change of leader adds up to a second (at most a tenth of the
+/// lease's time). A lease that is due ends within about half a second.</para>
+/// <para>Grants, renewals and revocations are as durable as any write, and have the same errors
+/// (<see cref="ILoomStore"/>). Later versions may add members to this interface, so do not implement it.</para>
 /// </remarks>
 public interface ILoomLeases
 {
-    /// <summary>Grants a lease.</summary>
+    /// <summary>Creates a lease. It expires unless you call <see cref="KeepAliveAsync"/> again and again.</summary>
     /// <param name="timeToLive">
-    /// Rounded up to whole seconds, and raised to one and a half election timeouts (2 s by default): a shorter one
-    /// could not be renewed in time through a change of leader. At most 9,000,000,000 s.
+    /// How long the lease lasts without a renewal. It is rounded up to whole seconds. It is also raised to one and a half
+    /// election timeouts (2 s by default), because a shorter lease could not be renewed through a change of leader.
     /// </param>
-    /// <param name="id">Its id; 0, the default: one is chosen, positive and at random.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="LoomException">LeaseExists: the id is taken. LeaseTooLong. TooManyLeases: 500,000 in all; a
-    /// user (<see cref="ILoomStore.As"/>) may have no more than are free. NoSpace, as for a put.</exception>
-    ValueTask<LeaseGrant> GrantAsync(TimeSpan timeToLive, long id = 0, CancellationToken cancellationToken = default);
+    /// <param name="id">The id that the lease should have. By default Loom chooses a random one.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the grant.</param>
+    /// <exception cref="LoomException">
+    /// LeaseExists, if the id is taken. LeaseTooLong, above 9,000,000,000 s. TooManyLeases, at 500,000 leases; a user
+    /// (<see cref="ILoomStore.As"/>) may have no more than are free. NoSpace, as for a put.
+    /// </exception>
+    Task<LeaseGrant> GrantAsync(
+        TimeSpan timeToLive,
+        LeaseId id = default,
+        CancellationToken cancellationToken = default
+    );
 
-    /// <summary>
-    /// Ends a lease now and deletes its keys, all at one revision, in key order. Returns the revision then; without
-    /// keys none is added.
-    /// </summary>
-    /// <exception cref="LoomException">LeaseNotFound.</exception>
-    ValueTask<Revision> RevokeAsync(long id, CancellationToken cancellationToken = default);
+    /// <summary>Ends a lease now, and deletes all its keys at one revision.</summary>
+    /// <returns>The revision of the store afterwards. A lease without keys adds no revision.</returns>
+    /// <exception cref="LoomException">LeaseNotFound, if the lease has ended already.</exception>
+    Task<Revision> RevokeAsync(LeaseId id, CancellationToken cancellationToken = default);
 
-    /// <summary>
-    /// Renews a lease: it has its whole time to live again from the moment at which the log took the renewal in. One
-    /// that is due and has not ended yet is renewed as well. What many callers of this member ask for at a time goes
-    /// into the log together. A lease that is not there is a response, not an error: <see cref="LeaseRenewal.Exists"/> is
-    /// false then, and its keys are gone.
-    /// </summary>
+    /// <summary>Renews a lease once, so that it has its whole time to live again. Call it about three times in that time.</summary>
+    /// <returns>The outcome. If <see cref="LeaseRenewal.Exists"/> is false, the lease has ended and its keys are gone.</returns>
     /// <remarks>
-    /// As in etcd, a caller that knows the id may renew the lease: without a token, with one that has ended, and
-    /// whatever its keys. A refusal would end a healthy holder's leadership.
+    /// As in etcd, any caller that knows the id may renew a lease, even with an expired token. A refusal would end the
+    /// leadership of a healthy holder.
     /// </remarks>
-    ValueTask<LeaseRenewal> KeepAliveAsync(long id, CancellationToken cancellationToken = default);
+    Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default);
 
-    /// <summary>
-    /// A lease as it is, linearizable: what was granted, renewed, revoked or put before the call is in it.
-    /// </summary>
-    ValueTask<LeaseState> GetAsync(long id, bool keys = false, CancellationToken cancellationToken = default);
+    /// <summary>Reads whether a lease exists and how much time it has left. The read is linearizable.</summary>
+    /// <param name="id">The lease.</param>
+    /// <param name="includeKeys">Whether to list the keys of the lease, too.</param>
+    /// <param name="cancellationToken">Stops the waiting.</param>
+    Task<LeaseState> GetAsync(LeaseId id, bool includeKeys = false, CancellationToken cancellationToken = default);
 
-    /// <summary>All leases, linearizable, the one due next first.</summary>
-    ValueTask<LeaseList> ListAsync(CancellationToken cancellationToken = default);
+    /// <summary>Lists the ids of all leases, beginning with the one that expires next. The read is linearizable.</summary>
+    Task<LeaseList> ListAsync(CancellationToken cancellationToken = default);
 }

@@ -5,7 +5,11 @@ namespace Loom;
 /// <summary>A store whose data is in this process, so it also reads without waiting: a member or an observer.</summary>
 public interface ILoomLocalStore : ILoomStore
 {
-    /// <summary>Reads this replica, now. Synchronous; a cold record costs a disk read.</summary>
+    /// <summary>
+    /// Reads a key with its bytes from the replica in this process, without a network call. The replica may not have the
+    /// newest writes of other processes yet. A record that is not in memory is read from disk, on the caller's thread.
+    /// </summary>
+    /// <returns>The key and its value, or null if the key does not exist.</returns>
     KeyValue? Get(ReadOnlyMemory<byte> key);
 
     /// <summary>Reads as <see cref="Get"/> does, and copies the value into the caller's buffer.</summary>
@@ -19,6 +23,6 @@ public interface ILoomLocalStore : ILoomStore
     /// <returns>Whether the key exists.</returns>
     bool TryGet(ReadOnlyMemory<byte> key, IBufferWriter<byte> value, out Revision modRevision);
 
-    /// <summary>Range over this replica's applied state, now.</summary>
+    /// <summary>Reads the keys of a range from the replica in this process, without a network call. They may be stale.</summary>
     RangeResult Range(RangeQuery query);
 }

@@ -1,28 +1,68 @@
+using System.Diagnostics.Metrics;
 using System.Text.Json;
+using Loom.Store.Model;
 
 namespace Loom;
 
 /// <summary>
-/// One consistent, replicated key-value store. Records, jobs and locks need only this interface.
-/// <c>ILoomReplica</c> adds the reads without waiting and the calls of an operator, and <c>LoomStoreExtensions</c> the short calls.
-/// Safe from any thread. Cancelling a call stops the waiting, not the write. Keys and values are not copied on the way
-/// in: do not change them while a call is under way.
+/// A consistent, replicated key-value store: a replica in this process (<c>LoomStore</c>), or a connection to one
+/// (<c>LoomClient</c>). Inject this interface. Records, transactions, locks and jobs all work on it, and it is safe from
+/// any thread.
 /// </summary>
 /// <remarks>
-/// Durability: a write that returned is flushed on a majority of voters and applied here. Visibility: it is seen by
-/// every later linearizable read on every replica, and by every read on this one. Errors: <see cref="LoomException"/>;
-/// its <see cref="LoomException.Outcome"/> says what is known of the write.
-/// While the store closes, calls end with <see cref="LoomErrorCode.Stopped"/>. Once <c>DisposeAsync</c> has returned,
-/// new calls throw <see cref="ObjectDisposedException"/>. A view (<see cref="As"/>) is never disposed of:
-/// its calls go on to say Stopped.
-/// Later versions may add members to this interface.
+/// <para><b>Durability.</b> When a write has returned, a majority of the voters have flushed it to disk. Every later
+/// read of this store sees it, and so does every later linearizable read in any other process.</para>
+/// <para><b>Order.</b> Writes that run at the same time are applied in any order, also if they have the same key. Await
+/// a write before you start one that must come after it.</para>
+/// <para><b>Errors.</b> A call that fails throws <see cref="LoomException"/>, whose <see cref="LoomException.Outcome"/>
+/// says whether a write may have been applied. Cancelling a call stops the waiting, not the write. While the store
+/// closes, calls fail with <see cref="LoomErrorCode.Stopped"/>, and afterwards with <see cref="ObjectDisposedException"/>.</para>
+/// <para><b>Memory.</b> Keys and values that you pass as bytes are not copied, so do not change them during the call.</para>
+/// <para><b>Only Loom implements this interface.</b> A wrapper or a mock could not keep the promises of transactions,
+/// so the interface has internal members. For tests, the package Loom.Testing has a real store in memory. To observe
+/// calls, listen to Loom's traces and metrics.</para>
 /// </remarks>
 public interface ILoomStore : ILoomKeys, IAsyncDisposable
 {
+    /// <summary>Grants, renews and revokes leases. A key that is put with a lease is deleted when that lease ends.</summary>
+    ILoomLeases Leases { get; }
+
+    /// <summary>Manages users, roles and tokens.</summary>
+    ILoomAuth Auth { get; }
+
     /// <summary>
-    /// Watches a key or range on this replica: what was applied here from <paramref name="from"/> on, or after the call
-    /// (0). See the other overload for what is promised.
+    /// The clock that all servers of the cluster agree on. Its date is the median of the members' dates, within about a
+    /// second. Until the store has first heard from its cluster, it is the date of this machine. In a store of the
+    /// package Loom.Testing, the test moves this clock. It can be read before the store is open.
     /// </summary>
+    TimeProvider Time { get; }
+
+    /// <summary>
+    /// The options with which values become JSON, or null if the store uses the defaults of
+    /// <c>LoomSerializer.Json</c>. They come from the store's options, and can be read before the store is open.
+    /// </summary>
+    JsonSerializerOptions? JsonOptions { get; }
+
+    /// <summary>The same object for a store and all its views (<see cref="As"/>). State of the process is kept under it.</summary>
+    internal object Shared { get; }
+
+    /// <summary>The history that revisions belong to. Take it before the read whose result you will rely on.</summary>
+    internal StoreHistory History { get; }
+
+    /// <summary>The cluster time in nanoseconds. A client returns 0, because it would need a round trip to know it.</summary>
+    internal long ClusterTime { get; }
+
+    /// <summary>Whether this store came from <see cref="As"/>, and so calls as another identity.</summary>
+    internal bool IsView { get; }
+
+    /// <summary>The meter for what runs on the store, or null if the store measures nothing.</summary>
+    internal Meter? Meter { get; }
+
+    /// <summary>Streams the changes of a range of keys, with their values as bytes.</summary>
+    /// <param name="range">The keys to watch, for example <c>KeyRange.Prefix("config/")</c>.</param>
+    /// <param name="from">The first revision to deliver. By default the watch begins with the next change.</param>
+    /// <param name="cancellationToken">Ends the watch with <see cref="OperationCanceledException"/>.</param>
+    /// <inheritdoc cref="WatchAsync(WatchQuery, CancellationToken)"/>
     IAsyncEnumerable<WatchBatch> WatchAsync(
         KeyRange range,
         Revision from = default,
@@ -30,63 +70,48 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     );
 
     /// <summary>
-    /// Watches this replica's applied state; any member serves it, standbys too, also while the cluster has no quorum.
-    /// <b>Order</b>: events come in the order of their revisions, each once, and a revision whole, in one batch.
-    /// <b>Completeness</b>: everything in the range from <see cref="WatchQuery.From"/> through
-    /// <see cref="WatchBatch.Revision"/> has been delivered, whatever happened meanwhile to the leader, to this reader
-    /// (a slow reader delays no other), or to the replica (which may have taken another one's state).
-    /// <b>Resumption</b>:
-    /// begin at <see cref="WatchBatch.Revision"/> + 1, on this member or another; it works as long as that is not
-    /// compacted.
+    /// Streams the changes that a query selects, each once and in the order of their revisions. All changes of one
+    /// transaction come in the same batch. Every member serves watches, also while the cluster has no quorum.
     /// </summary>
     /// <remarks>
-    /// It never ends without a reason: <see cref="LoomException"/> with <see cref="LoomErrorCode.Compacted"/> or
-    /// <see cref="LoomErrorCode.NewEpoch"/> (<see cref="WatchCompactedException"/>:
-    /// read the keys again and begin after that revision), <see cref="LoomErrorCode.WatchLost"/> (what was delivered
-    /// may have been wrong), <see cref="LoomErrorCode.Stopped"/> or
-    /// <see cref="LoomErrorCode.MemberFailed"/> (go on at another member); cancelling ends it with
-    /// <see cref="OperationCanceledException"/>. A replica that is cut off delivers nothing until it is back: ask
-    /// <see cref="WatchQuery.IncludeProgress"/> to tell silence from that.
+    /// <para>A watch misses nothing: when a batch arrives, all changes through <see cref="WatchBatch.Revision"/> have been
+    /// delivered, even if the leader has changed or your code reads slowly. To resume later, on any member, begin at the
+    /// next revision. That works until that revision is compacted.</para>
+    /// <para>A watch ends only with an exception. After <see cref="WatchCompactedException"/> (the history is compacted,
+    /// or the cluster was restored), read the keys again and watch from there. After
+    /// <see cref="LoomErrorCode.WatchLost"/>, what was delivered may have been wrong. After
+    /// <see cref="LoomErrorCode.Stopped"/> or <see cref="LoomErrorCode.MemberFailed"/>, resume on another member.</para>
+    /// <para>A replica that is cut off delivers nothing until it is back. Set <see cref="WatchQuery.IncludeProgress"/> to
+    /// tell that from a quiet range.</para>
     /// </remarks>
-    /// <exception cref="LoomException">At once: the query can never work, or this member serves none.</exception>
+    /// <exception cref="LoomException">Thrown at once if the query can never work, or this member serves no watches.</exception>
     IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Completes once this replica has applied everything committed before the call, and returns its revision
-    /// then: local reads after it are linearizable.
+    /// Waits until this store has every write that was acknowledged before the call, in any process. Local reads that
+    /// follow see all those writes.
     /// </summary>
+    /// <returns>The revision that the store has reached.</returns>
     ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>The revision, the epoch and the cluster time, and where this store is. It needs no quorum.</summary>
+    /// <summary>Returns the store's revision, its datacenter, and whether it reaches a quorum. The call needs no quorum.</summary>
     /// <remarks>A replica responds at once. A client calls its server, which needs a known user.</remarks>
     ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Leases: grant, renew, revoke, look. A key that is put with one is deleted when it ends.</summary>
-    ILoomLeases Leases { get; }
-
-    /// <summary>Users, roles and tokens.</summary>
-    ILoomAuth Auth { get; }
-
-    /// <summary>
-    /// The same store as a caller may use it: every call on the view is made, and checked, as this identity.
-    /// The status of a replica is not checked: a server that shows it to its callers asks
-    /// <see cref="ILoomAuth.RequireUserAsync"/> first.
-    /// The view costs next to nothing and owns nothing: disposing of it does nothing.
-    /// Make one per request of the caller. A view whose token was good once goes on when the token's time is over, so
-    /// that a long wait or watch can end well; it ends with the user, the password or authentication.
-    /// </summary>
+    /// <summary>Returns a view of this store whose calls are made, and authorized, as another identity.</summary>
+    /// <remarks>
+    /// A view costs almost nothing and needs no disposing, so make one for each request. A view whose token was valid
+    /// once keeps working after the token has expired, so that a long wait or watch can end well. It stops working when
+    /// the user is deleted, the password changes, or authentication is turned off. After the store has closed, its calls
+    /// fail with <see cref="LoomErrorCode.Stopped"/>. The status of a replica is not authorized: a server that shows it
+    /// to its callers checks them with <see cref="Auth"/> first.
+    /// </remarks>
     ILoomStore As(LoomIdentity identity);
 
     /// <summary>
-    /// The clock of jobs, schedules and renewals. Its date is the cluster's: the median of the members' dates, within about
-    /// a second. Until the store has first heard its cluster, it is the date of this machine. Its timers are the system's.
-    /// In a store of the package Loom.Testing, the test moves this clock. It can be read before the store is open.
+    /// Tells the callers of views apart, with the auth revision that their rights have. While authentication is off, all
+    /// callers of a replica have the empty name.
     /// </summary>
-    TimeProvider Time { get; }
-
-    /// <summary>
-    /// How records and the payloads of jobs become JSON. Null: as <c>LoomSerializer.Json</c> does. It comes from
-    /// the store's options, and can be read before the store is open.
-    /// </summary>
-    JsonSerializerOptions? JsonOptions { get; }
+    /// <returns>The caller, or null if the store does not know it.</returns>
+    internal (string Name, long Rights)? FindUser();
 }

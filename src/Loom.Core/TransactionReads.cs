@@ -25,13 +25,13 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 
     public ILoomStore Store => store;
 
-    /// <summary>Guards this object and its builder: the function may use both from several tasks.</summary>
+    /// <summary>Guards this object and its transaction: the function may use both from several tasks.</summary>
     public Lock Gate { get; } = new();
 
     public ReadSet Set { get; } = new();
 
-    /// <summary>The operations of the branch that the function is building.</summary>
-    public List<Operation> Writes { get; set; } = [];
+    /// <summary>The writes that the function has made so far, in their order.</summary>
+    public List<Operation> Writes { get; } = [];
 
     /// <summary>The revision of all reads; 0: there was none yet.</summary>
     public long Revision => Volatile.Read(ref revision);
@@ -51,17 +51,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     /// <summary>Until the calling async method returns, its calls belong to this run, or with null to none.</summary>
     public static void Enter(TransactionReads? reads) => Running.Value = reads;
 
-    /// <summary>
-    /// The current run, if it is on this decorator. Reads must join it above the decorator, which may change keys and
-    /// values. An <see cref="IStoreView"/> sends its reads here by itself.
-    /// </summary>
-    public static TransactionReads? OfDecorator(ILoomStore source) =>
-        source is not IStoreView && Current is { } reads && ReferenceEquals(reads.Store, source) ? reads : null;
-
     /// <summary>Refuses a write that a function makes beside its transaction.</summary>
     public static void ThrowIfInside(ILoomStore written)
     {
-        if (Current is { } reads && reads.MayBeOn(written))
+        if (Current is { } reads && reads.IsOn(written))
         {
             reads.TriedToWrite = true;
             throw TransactionErrors.WritesDirectly();
@@ -104,7 +97,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             HasRead = true;
             return IsOn(source)
                 ? new ReadPosition(Writes, Writes.Count, planned)
-                : throw TransactionErrors.Unprotected("a read of another store, or a direct read through a decorator");
+                : throw TransactionErrors.Unprotected("a read of another store");
         }
     }
 
@@ -117,7 +110,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     }
 
     /// <summary>
-    /// Adds a write that must read first. It takes its place in the branch now, and later reads wait for it. If it fails,
+    /// Adds a write that must read first. It takes its place among the writes now, and later reads wait for it. If it fails,
     /// the whole run fails, because the function may not await it.
     /// </summary>
     public ValueTask<T> PlanAsync<T>(Func<ReadPosition, ValueTask<(Operation Write, T Result)>> plan)
@@ -243,14 +236,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 
     private static bool IsInKeyOrder(RangeQuery query) => query.SortTarget == SortTarget.Key && !query.IsFiltered;
 
-    private bool IsOn(ILoomStore other) =>
-        ReferenceEquals(store, other)
-        || (store is IStoreView own && other is IStoreView view && own.Shared == view.Shared);
-
-    /// <summary>A decorator shows its store by its leases. If it wraps those too, it may be on any store.</summary>
-    private bool MayBeOn(ILoomStore other) =>
-        IsOn(other)
-        || (other is IStoreView bare && (store.Leases is not IStorePart part || part.Shared == bare.Shared));
+    private bool IsOn(ILoomStore other) => ReferenceEquals(store, other) || store.Shared == other.Shared;
 
     /// <summary>Null: the run has ended. Else the writes that it must wait for.</summary>
     private Task? TryEnd()
@@ -278,7 +264,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             (Operation write, T result) = await plan(at).ConfigureAwait(false);
             lock (Gate)
             {
-                at.Branch[at.Count] = write;
+                at.Writes[at.Count] = write;
             }
 
             return result;
@@ -382,7 +368,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 
     private async ValueTask<RangeResult[]> FetchAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
-        // The store must not send this read back here, even if a decorator makes it later and on another thread.
+        // The store must not send this read back here.
         Enter(null);
         return at.IsSynchronous
             ? Array.ConvertAll(queries, ((ILoomLocalStore)source).Range)

@@ -13,6 +13,7 @@ namespace Loom.S3;
 /// <remarks>An upload holds 16 MiB in memory, and a backup can have at most 156 GiB. This class is thread-safe.</remarks>
 /// <example>
 /// <code>
+/// // using Loom.S3;
 /// options.BackupSchedule = "6h";
 /// options.BackupStorage = new LoomS3Storage("s3://backups/prod");
 /// </code>
@@ -143,7 +144,7 @@ public sealed class LoomS3Storage : LoomBackupStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>S3 cannot rename, so the server copies the object. This instance must have written the temporary object.</remarks>
+    /// <remarks>An object cannot be renamed, so the server copies the object. This instance must have written the temporary object.</remarks>
     public override async Task PublishAsync(
         string temporaryName,
         string name,

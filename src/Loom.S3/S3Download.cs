@@ -68,7 +68,7 @@ internal sealed class S3Download(S3Connection connection, GetObjectResponse resp
     }
 
     public override int Read(byte[] buffer, int offset, int count) =>
-        throw new NotSupportedException("A download from S3 would block the thread. Use ReadAsync or CopyToAsync.");
+        throw new NotSupportedException("A synchronous download would block the thread. Use ReadAsync or CopyToAsync.");
 
     public override void Flush() { }
 

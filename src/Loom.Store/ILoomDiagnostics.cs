@@ -42,8 +42,10 @@ public interface ILoomDiagnostics
     /// </summary>
     /// <example>
     /// <code>
+    /// // using Loom.Administration;
+    /// await using LoomStore store = await LoomStore.OpenAsync();
     /// using WriteRecorder recorder = store.Diagnostics.RecordWrites();
-    /// await store.PutAsync(key, value);
+    /// await store.PutAsync("greeting", "hello");
     /// WriteReport report = (await recorder.GetReportsAsync()).Single();
     /// </code>
     /// </example>

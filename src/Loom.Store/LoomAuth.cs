@@ -76,13 +76,14 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
                         cancellationToken
                     )
                     .ConfigureAwait(false);
-                return new AuthToken(
-                    new Revision(response.Outcome.Revision),
-                    string.Create(
+                return new AuthToken
+                {
+                    Revision = new Revision(response.Outcome.Revision),
+                    Text = string.Create(
                         System.Globalization.CultureInfo.InvariantCulture,
                         $"{secret}.{response.Outcome.Extra}"
-                    )
-                );
+                    ),
+                };
             }
             catch (LoomException exception) when (exception.Code == LoomErrorCode.AuthRevisionOld && tries < MaxTries)
             {
@@ -176,7 +177,12 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
             )
             .ConfigureAwait(false);
         return auth.FindUser(name) is { } found
-            ? new AuthNames(revision, found.Roles) { HasNoPassword = !found.HasPassword }
+            ? new AuthNames
+            {
+                Revision = revision,
+                Names = found.Roles,
+                HasNoPassword = !found.HasPassword,
+            }
             : throw Refusals.ToException(LoomErrorCode.UserNotFound);
     }
 
@@ -184,7 +190,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     {
         (AuthState auth, Revision revision) = await ReadAsync(static (_, user) => user.IsRoot, cancellationToken)
             .ConfigureAwait(false);
-        return new AuthNames(revision, [.. auth.Users.Select(user => user.Name)]);
+        return new AuthNames { Revision = revision, Names = [.. auth.Users.Select(user => user.Name)] };
     }
 
     public Task<Revision> AddRoleAsync(string name, CancellationToken cancellationToken = default) =>
@@ -225,7 +231,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
             )
             .ConfigureAwait(false);
         return auth.FindRole(name) is { } found
-            ? new AuthPermissions(revision, found.Permissions)
+            ? new AuthPermissions { Revision = revision, Permissions = found.Permissions }
             : throw Refusals.ToException(LoomErrorCode.RoleNotFound);
     }
 
@@ -233,7 +239,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     {
         (AuthState auth, Revision revision) = await ReadAsync(static (_, user) => user.IsRoot, cancellationToken)
             .ConfigureAwait(false);
-        return new AuthNames(revision, [.. auth.Roles.Select(role => role.Name)]);
+        return new AuthNames { Revision = revision, Names = [.. auth.Roles.Select(role => role.Name)] };
     }
 
     public async Task<string?> RequireUserAsync(CancellationToken cancellationToken = default)

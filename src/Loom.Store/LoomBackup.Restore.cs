@@ -44,6 +44,7 @@ public static partial class LoomBackup
     /// </exception>
     /// <example>
     /// <code>
+    /// // using Loom.Administration;
     /// LoomOptions member = new() { DataDirectory = "restored" };
     /// await LoomBackup.RestoreAsync("monday.backup", member);
     /// await using LoomStore store = await LoomStore.OpenAsync(member);

@@ -33,6 +33,8 @@ public static partial class LoomBackup
     /// <exception cref="IOException">The source broke off, or the backup cannot be written or read back.</exception>
     /// <example>
     /// <code>
+    /// // using Loom.Administration;
+    /// await using LoomStore store = await LoomStore.OpenAsync();
     /// await using Stream backup = await store.Maintenance.OpenBackupAsync();
     /// LoomBackupReport report = await LoomBackup.SaveAsync(backup, "monday.backup");
     /// Console.WriteLine($"Saved {report.KeyCount} keys at revision {report.Revision}.");

@@ -89,7 +89,11 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
     public MemberChangePreview PreviewMemberChanges(IReadOnlyList<MemberChange> changes, string? acceptRisk = null)
     {
         MembershipPreview preview = Preview(MemberChange.Combine(changes, acceptRisk));
-        return new MemberChangePreview(LoomMember.AllOf(preview.Configuration), preview.Placement);
+        return new MemberChangePreview
+        {
+            Members = LoomMember.AllOf(preview.Configuration),
+            FaultTolerance = preview.Placement,
+        };
     }
 
     public async Task<Configuration> ChangeAsync(MembershipChange change, CancellationToken cancellationToken = default)

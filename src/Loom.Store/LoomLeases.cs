@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics.Metrics;
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Apply;
@@ -11,7 +10,7 @@ using Loom.Store.State;
 namespace Loom;
 
 /// <summary>The calls of <see cref="ILoomLeases"/> for one caller.</summary>
-internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
+internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
 {
     private readonly LoomStateMachine machine = access.Replica.Machine;
     private readonly LeaseRenewals renewals = access.Replica.Renewals;
@@ -19,56 +18,60 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
     // A lease lives at least one and a half election timeouts, as etcd's.
     private readonly long leastSeconds = (long)Math.Ceiling(1.5 * access.Replica.Options.ElectionTimeout.TotalSeconds);
 
-    public async ValueTask<LeaseGrant> GrantAsync(
+    public async Task<LeaseGrant> GrantAsync(
         TimeSpan timeToLive,
-        long id = 0,
+        LeaseId id = default,
         CancellationToken cancellationToken = default
     )
     {
         long seconds = Math.Max(leastSeconds, (long)Math.Ceiling(timeToLive.TotalSeconds));
         while (true)
         {
-            long chosen = id != 0 ? id : LeaseIds.Draw();
+            long chosen = id != LeaseId.None ? id.Number : LeaseIds.Draw();
             try
             {
                 ProposalResult response = await access
                     .ProposeAsync(new LeaseGrantCommand(chosen, seconds), cancellationToken)
                     .ConfigureAwait(false);
-                return new LeaseGrant(new Revision(response.Outcome.Revision), chosen, TimeSpan.FromSeconds(seconds));
+                return new LeaseGrant(
+                    new Revision(response.Outcome.Revision),
+                    new LeaseId(chosen),
+                    TimeSpan.FromSeconds(seconds)
+                );
             }
-            catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseExists && id == 0)
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseExists && id == LeaseId.None)
             {
                 // One of 2^63 was taken: the next will not be.
             }
         }
     }
 
-    public async ValueTask<Revision> RevokeAsync(long id, CancellationToken cancellationToken = default) =>
+    public async Task<Revision> RevokeAsync(LeaseId id, CancellationToken cancellationToken = default) =>
         new(
-            (await access.ProposeAsync(new LeaseRevokeCommand(id), cancellationToken).ConfigureAwait(false))
+            (await access.ProposeAsync(new LeaseRevokeCommand(id.Number), cancellationToken).ConfigureAwait(false))
                 .Outcome
                 .Revision
         );
 
-    public ValueTask<LeaseRenewal> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
+    public Task<LeaseRenewal> KeepAliveAsync(LeaseId id, CancellationToken cancellationToken = default)
     {
         access.ThrowIfDisposed();
         if (access.Trusts)
         {
-            return new(renewals.RenewAsync(null, id, cancellationToken));
+            return renewals.RenewAsync(null, id.Number, cancellationToken);
         }
 
         // To renew is a use of the token, if it is good.
         AuthState auth = access.Auth.State;
         string caller = access.NameIn(auth) ?? "";
-        return caller.Length > 0 || !auth.IsEnabled || Exists(id)
-            ? new(renewals.RenewAsync(caller, id, cancellationToken))
+        return caller.Length > 0 || !auth.IsEnabled || Exists(id.Number)
+            ? renewals.RenewAsync(caller, id.Number, cancellationToken)
             : RenewUnknownAsync(id, cancellationToken);
     }
 
-    public async ValueTask<LeaseState> GetAsync(
-        long id,
-        bool keys = false,
+    public async Task<LeaseState> GetAsync(
+        LeaseId id,
+        bool includeKeys = false,
         CancellationToken cancellationToken = default
     )
     {
@@ -78,14 +81,14 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
         (Lease? found, ImmutableSortedSet<ReadOnlyMemory<byte>> attached, AuthState then, long at) = machine.ReadLeases(
             (leases, revision) =>
                 (
-                    leases.TryFind(id, out Lease lease) ? lease : (Lease?)null,
-                    leases.KeysOf(id),
+                    leases.TryFind(id.Number, out Lease lease) ? lease : (Lease?)null,
+                    leases.KeysOf(id.Number),
                     machine.ServingKeys.Auth.State,
                     revision
                 )
         );
         access.Require(then, (auth, user) =>
-            !keys || user.IsRoot || user.RangesIn(auth).MayReadAll(attached) ? 0 : LoomErrorCode.PermissionDenied
+            !includeKeys || user.IsRoot || user.RangesIn(auth).MayReadAll(attached) ? 0 : LoomErrorCode.PermissionDenied
         );
         return found is { } lease
             ? new LeaseState
@@ -95,7 +98,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
                 Exists = true,
                 Remaining = TimeSpan.FromSeconds(lease.RemainingSeconds(now)),
                 TimeToLive = TimeSpan.FromSeconds(lease.GrantedSeconds),
-                Keys = keys ? [.. attached] : [],
+                Keys = includeKeys ? [.. attached] : [],
             }
             : new LeaseState
             {
@@ -105,7 +108,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
             };
     }
 
-    public async ValueTask<LeaseList> ListAsync(CancellationToken cancellationToken = default)
+    public async Task<LeaseList> ListAsync(CancellationToken cancellationToken = default)
     {
         await access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
         _ = machine.ServingKeys;
@@ -117,7 +120,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
         access.Require(machine.ServingKeys.Auth.State, (auth, user) =>
             user.IsRoot || MayReadKeys(all, user.RangesIn(auth)) ? 0 : LoomErrorCode.PermissionDenied
         );
-        return new LeaseList(new Revision(revision), [.. all.InOrder.Select(static lease => lease.Id)]);
+        return new LeaseList(new Revision(revision), [.. all.InOrder.Select(static lease => new LeaseId(lease.Id))]);
     }
 
     private bool Exists(long id) => machine.ReadLeases((leases, _) => leases.TryFind(id, out Lease _));
@@ -126,19 +129,13 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
     /// A caller who is not known names a lease that is not known here. It may have been granted a moment ago elsewhere.
     /// If not, the response costs the log nothing.
     /// </summary>
-    private async ValueTask<LeaseRenewal> RenewUnknownAsync(long id, CancellationToken cancellationToken)
+    private async Task<LeaseRenewal> RenewUnknownAsync(LeaseId id, CancellationToken cancellationToken)
     {
         await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
-        return Exists(id)
-            ? await renewals.RenewAsync("", id, cancellationToken).ConfigureAwait(false)
+        return Exists(id.Number)
+            ? await renewals.RenewAsync("", id.Number, cancellationToken).ConfigureAwait(false)
             : new LeaseRenewal(new Revision(machine.ServingKeys.Revision), id, TimeSpan.Zero);
     }
-
-    public object Shared => access.Replica;
-
-    public StoreHistory History => machine.History;
-
-    public Meter? Meter => access.Replica.Meter;
 
     /// <summary>
     /// Leases tell of the keys that are attached to them: who asks must be allowed to read all of those.

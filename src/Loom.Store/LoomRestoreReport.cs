@@ -15,7 +15,11 @@ public sealed record LoomRestoreReport
     public required string MemberName { get; init; }
 
     /// <summary>The members of the new cluster, as the options of the restore list them.</summary>
-    public IReadOnlyList<LoomMember> Members => LoomMember.AllOf(Configuration);
+    public IReadOnlyList<LoomMember> Members
+    {
+        get => field ?? LoomMember.AllOf(Configuration);
+        init;
+    }
 
     internal Configuration Configuration { get; init; } = Configuration.Empty;
 

@@ -10,18 +10,17 @@ namespace Loom;
 public sealed partial class LoomStore
 {
     /// <inheritdoc/>
-    public ValueTask<Revision> PutAsync(
+    public Task<Revision> PutAsync(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,
-        long lease = 0,
+        LeaseId lease = default,
         CancellationToken cancellationToken = default
     ) =>
-        // A plain task takes a third of the memory of an asynchronous method. Unlike a pooled one, it forgives a caller
-        // that blocks on it.
-        new(PutPooledAsync(new PutOperation(key, value) { Lease = lease }, cancellationToken).AsTask());
+        // A pooled method behind a plain task takes a third of the memory of an ordinary asynchronous method.
+        PutPooledAsync(new PutOperation(key, value) { Lease = lease }, cancellationToken).AsTask();
 
     /// <inheritdoc/>
-    public async ValueTask<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)
+    public async Task<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(put);
         TransactionReads.ThrowIfInside(this);
@@ -29,14 +28,11 @@ public sealed partial class LoomStore
             .ProposeAsync(new PutCommand(put), cancellationToken)
             .ConfigureAwait(false);
         return response.Result as PutResult
-            ?? new PutResult { Revision = new Revision(response.Outcome.Revision), Deduplicated = true };
+            ?? new PutResult { Revision = new Revision(response.Outcome.Revision), WasConfirmedByRetry = true };
     }
 
     /// <inheritdoc/>
-    public async ValueTask<DeleteResult> DeleteAsync(
-        DeleteOperation delete,
-        CancellationToken cancellationToken = default
-    )
+    public async Task<DeleteResult> DeleteAsync(DeleteOperation delete, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(delete);
         TransactionReads.ThrowIfInside(this);
@@ -48,16 +44,16 @@ public sealed partial class LoomStore
             {
                 Revision = new Revision(response.Outcome.Revision),
                 DeletedCount = response.Outcome.Extra,
-                Deduplicated = true,
+                WasConfirmedByRetry = true,
             };
     }
 
     /// <inheritdoc/>
-    public ValueTask<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+    public Task<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default) =>
         DeleteAsync(new DeleteOperation(range), cancellationToken);
 
     /// <inheritdoc/>
-    public async ValueTask<TransactionResult> TransactAsync(
+    public async Task<TransactionResult> TransactAsync(
         Transaction transaction,
         ReadConsistency? readOnlyConsistency = null,
         CancellationToken cancellationToken = default
@@ -97,7 +93,7 @@ public sealed partial class LoomStore
                 Revision = new Revision(response.Outcome.Revision),
                 Succeeded = response.Outcome.Branch == 1,
                 Sum = response.Outcome.Extra,
-                Deduplicated = true,
+                WasConfirmedByRetry = true,
             };
     }
 

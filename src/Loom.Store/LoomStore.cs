@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Text.Json;
 using Loom.Raft;
 using Loom.Store.Access;
@@ -16,7 +17,7 @@ namespace Loom;
 /// </summary>
 /// <remarks>Disposing of the store transfers leadership, finishes the running calls and closes the files, within five
 /// seconds. <see cref="LoomOptions.LeaveOnStop"/> adds to that time.</remarks>
-public sealed partial class LoomStore : ILoomReplica, IStoreView
+public sealed partial class LoomStore : ILoomReplica
 {
     // Null only in a host that made the store for its services and has not opened the replica yet.
     private CallerAccess? access;
@@ -116,13 +117,17 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
 
     internal LoomImport Import => new(Access);
 
-    object IStoreView.Shared => Replica;
+    object ILoomStore.Shared => Replica;
 
-    StoreHistory IStoreView.History => Volatile.Read(ref access)?.Replica.Machine.History ?? StoreHistory.Endless;
+    StoreHistory ILoomStore.History => Volatile.Read(ref access)?.Replica.Machine.History ?? StoreHistory.Endless;
 
-    long IStoreView.ClusterTime => Replica.LogTime;
+    long ILoomStore.ClusterTime => Replica.LogTime;
 
-    bool IStoreView.IsView => !Access.Trusts;
+    bool ILoomStore.IsView => !Access.Trusts;
+
+    Meter? ILoomStore.Meter => Replica.Meter;
+
+    ILoomStore ILoomKeys.Unfenced => this;
 
     private CallerAccess Access => Volatile.Read(ref access) ?? throw NodeErrors.NotOpen();
 
@@ -158,7 +163,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     /// <summary>The same caller's store for one write in the session of a client. Dispose of neither.</summary>
     internal LoomStore For(ClientWrite write) => new(Access.For(write));
 
-    (string Name, long Rights)? IStoreView.FindUser()
+    (string Name, long Rights)? ILoomStore.FindUser()
     {
         AuthState users = Access.Auth.State;
         return (users.IsEnabled ? Access.NameIn(users) : "") is { } name ? (name, users.Revision) : null;

@@ -17,9 +17,9 @@ internal sealed class BurstTests
             new() { Endpoints = [$"127.0.0.1:{FreePorts.Take()}"], RequestTimeout = TimeSpan.FromMilliseconds(250) }
         );
         Task Call(int number) =>
-            !adds ? client.UpdateAsync<int>("n", n => n + 1).AsTask()
-            : number % 2 == 0 ? client.IncrementAsync("n", 1).AsTask()
-            : client.PutAsync("n", 1).AsTask();
+            !adds ? client.UpdateAsync<int>("n", n => n + 1)
+            : number % 2 == 0 ? client.IncrementAsync("n", 1)
+            : client.PutAsync("n", 1);
         Task[] calls = [.. Enumerable.Range(0, 2000).Select(Call)];
 
         await Task.WhenAll(calls).WaitAsync(Wait.Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -29,20 +29,6 @@ internal sealed class BurstTests
                 error is LoomException { IsTransient: true, Outcome: WriteOutcome.NotApplied }
             )
         );
-    }
-
-    [Test]
-    public async Task A_delete_of_bytes_passes_no_put_that_follows_an_addition()
-    {
-        await using LoomClient client = SharedCluster.Follower.Connect();
-        string key = $"{Guid.NewGuid():N}";
-
-        await Task.WhenAll(
-            client.IncrementAsync(key, 1).AsTask(),
-            client.PutAsync(key, 5).AsTask(),
-            client.DeleteAsync(KeyRange.Single(key)).AsTask()
-        );
-        Assert.That(await client.GetAsync(key), Is.Null);
     }
 
     [Test]
@@ -64,16 +50,22 @@ internal sealed class BurstTests
                 {
                     for (int key = 0; key < 200; key++)
                     {
-                        calls.Add(map.UpdateAsync(key, old => old + 1).AsTask());
+                        calls.Add(map.UpdateAsync(key, old => old + 1));
                     }
 
-                    calls.Add(client.IncrementAsync(name + "/sum", 1).AsTask());
-                    calls.Add(client.CommitAsync(t => t.Put(map, 200, 1).Delete(map, -1)).AsTask());
-                    calls.Add(client.CommitAsync(async t => await t.Query(byValue.EqualTo(7)).CountAsync()).AsTask());
+                    calls.Add(client.IncrementAsync(name + "/sum", 1));
+                    calls.Add(
+                        client.CommitAsync(t =>
+                        {
+                            t.Put(map, 200, 1);
+                            t.Delete(map, -1);
+                        })
+                    );
+                    calls.Add(client.CommitAsync(async t => await t.Query(byValue.EqualTo(7)).CountAsync()));
                     calls.Add(byValue.All().ToPageAsync(10).AsTask());
-                    calls.Add(client.PutAsync(name + "/brief", 1, TimeSpan.FromHours(1)).AsTask());
+                    calls.Add(client.PutAsync(name + "/brief", 1, TimeSpan.FromHours(1)));
                     calls.Add(FirstAsync(client.WatchAsync(name + "/watched"), 1));
-                    calls.Add(client.PutAsync(name + "/watched", 1).AsTask());
+                    calls.Add(client.PutAsync(name + "/watched", 1));
                 })
                 .WaitAsync(Wait.Timeout);
             Assert.That(calls.Where(call => call.IsCompleted), Is.Empty);
@@ -96,19 +88,19 @@ internal sealed class BurstTests
         LoomMap<int, int> map = client.Map<int, int>(name + "/pages");
         LoomIndex<int, int, int> backwards = map.AddIndex("backwards", value => -value);
         await map.PutAsync(0, 0);
-        await Task.WhenAll(Enumerable.Range(1, 119).Select(key => map.PutAsync(key, key).AsTask()));
+        await Task.WhenAll(Enumerable.Range(1, 119).Select(key => map.PutAsync(key, key)));
 
         int before = server.Calls;
         LoomPage<int, int> first = await backwards.All().ToPageAsync(50);
         LoomPage<int, int> second = await backwards.All().ToPageAsync(50, first.NextCursor);
         Assert.That(server.Calls - before, Is.EqualTo(4));
         Assert.That(
-            first.Records.Concat(second.Records).Select(record => record.Key),
+            first.Items.Concat(second.Items).Select(record => record.Key),
             Is.EqualTo(Enumerable.Range(20, 100).Reverse())
         );
 
         before = server.Calls;
-        Assert.That((await map.All().ToPageAsync(50)).Records, Has.Count.EqualTo(50));
+        Assert.That((await map.All().ToPageAsync(50)).Items, Has.Count.EqualTo(50));
         Assert.That(server.Calls - before, Is.EqualTo(1));
     }
 
@@ -139,7 +131,7 @@ internal sealed class BurstTests
         }
 
         Assert.That(
-            (await byValue.All().ToPageAsync(50)).Records.Select(record => record.Key),
+            (await byValue.All().ToPageAsync(50)).Items.Select(record => record.Key),
             Is.EqualTo(Enumerable.Range(0, 40))
         );
     }

@@ -56,7 +56,7 @@ internal sealed class HostingTests
         // using Loom;
         await using LoomClient store = new(new LoomClientOptions { Endpoints = endpoints, Datacenter = "east" });
         long visits = await store.IncrementAsync("visits", 1, ct);
-        await new JobQueue(store, "mail").EnqueueAsync("ann@example.com", new() { Kind = "welcome" }, ct);
+        await store.Jobs("mail").EnqueueAsync("ann@example.com", new() { Kind = "welcome" }, ct);
         // end
 
         Assert.That(visits, Is.EqualTo(1));

@@ -36,7 +36,7 @@ internal sealed class RightsTests
     public async Task A_user_reaches_only_the_keys_of_its_roles()
     {
         await using LoomClient ann = As("ann");
-        long lease = (await root.Leases.GrantAsync(TimeSpan.FromHours(1))).Id;
+        LeaseId lease = (await root.Leases.GrantAsync(TimeSpan.FromHours(1))).Id;
         await root.PutAsync("leased", "s", lease);
 
         Revision at = await ann.PutAsync("ann/a", "1");
@@ -44,10 +44,10 @@ internal sealed class RightsTests
         Func<Task>[] forbidden =
         [
             .. CallsOn(ann),
-            async () => await ann.CommitAsync(t => t.When(Conditions.Value("secret") == "s").Put("ann/b", "1")),
-            async () => await ann.CommitAsync(t => t.Put("ann/b", "1").Get("secret")),
+            async () => await ann.TransactAsync(t => t.When(Conditions.Value("secret") == "s").Put("ann/b", "1")),
+            async () => await ann.TransactAsync(t => t.Put("ann/b", "1").AddRead("secret")),
             async () => await ann.Leases.RevokeAsync(lease),
-            async () => await ann.Leases.GetAsync(lease, keys: true),
+            async () => await ann.Leases.GetAsync(lease, includeKeys: true),
             async () => await ann.Auth.GrantRoleAsync("ann", "root"),
             async () => await ann.Auth.RequireRootAsync(),
             async () => await ann.CompactAsync(at),
@@ -139,7 +139,7 @@ internal sealed class RightsTests
             async () => await store.GetAsync("secret", ReadConsistency.Local),
             async () => await store.PutAsync("secret", "x"),
             async () => await store.DeleteAsync("secret"),
-            async () => await store.CommitAsync(t => t.Get("secret")),
+            async () => await store.TransactAsync(t => t.AddRead("secret")),
             () => FirstAsync(store.WatchAsync("secret", new Revision(1)), 1),
         ];
 

@@ -33,14 +33,14 @@ internal sealed class SessionTests : IDisposable
 
         PutResult put = await client.PutAsync(new PutOperation(key, Bytes("1")));
         KeyValue pair = (await client.GetAsync(key))!;
-        TransactionResult swap = await client.CommitAsync(t =>
+        TransactionResult swap = await client.TransactAsync(t =>
             t.When(Conditions.Value(key) == "1").Put(key, Bytes("2"))
         );
         DeleteResult delete = await client.DeleteAsync(KeyRange.Single(key));
 
-        Assert.That((put.Deduplicated, put.Revision, pair.Version), Is.EqualTo((true, pair.ModRevision, 1L)));
-        Assert.That((swap.Deduplicated, swap.Succeeded), Is.EqualTo((true, true)));
-        Assert.That((delete.Deduplicated, delete.DeletedCount), Is.EqualTo((true, 1L)));
+        Assert.That((put.WasConfirmedByRetry, put.Revision, pair.Version), Is.EqualTo((true, pair.ModRevision, 1L)));
+        Assert.That((swap.WasConfirmedByRetry, swap.Succeeded), Is.EqualTo((true, true)));
+        Assert.That((delete.WasConfirmedByRetry, delete.DeletedCount), Is.EqualTo((true, 1L)));
     }
 
     [Test]
@@ -65,7 +65,7 @@ internal sealed class SessionTests : IDisposable
 
         PutResult put = await client.PutAsync(new PutOperation(key, Bytes("1")));
 
-        Assert.That((put.Deduplicated, await VersionAsync()), Is.EqualTo((true, 1L)));
+        Assert.That((put.WasConfirmedByRetry, await VersionAsync()), Is.EqualTo((true, 1L)));
         Assert.That(await DatacenterOfServerAsync(client), Is.EqualTo("edge"));
     }
 

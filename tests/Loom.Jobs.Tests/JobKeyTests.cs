@@ -26,7 +26,7 @@ internal sealed class JobKeyTests
             {
                 await (
                     isInTransaction
-                        ? queue.Test.Store.CommitAsync(t => queue.Jobs.Enqueue(t, version, Replacing)).AsTask()
+                        ? queue.Test.Store.CommitAsync(t => queue.Jobs.Enqueue(t, version, Replacing))
                         : (Task)queue.Jobs.EnqueueAsync(version, Replacing)
                 );
             }
@@ -37,7 +37,7 @@ internal sealed class JobKeyTests
                 first switch
                 {
                     "completes" => running.CompleteAsync(),
-                    "is lost" => default,
+                    "is lost" => Task.CompletedTask,
                     _ => running.FailAsync("no", retry: first == "fails"),
                 }
             );

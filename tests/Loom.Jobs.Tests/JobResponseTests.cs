@@ -88,7 +88,7 @@ internal sealed class JobResponseTests
         JobQueue jobs = new(store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
-        foreach (long lease in (await store.Leases.ListAsync()).Ids)
+        foreach (LeaseId lease in (await store.Leases.ListAsync()).Ids)
         {
             await store.Leases.RevokeAsync(lease);
         }

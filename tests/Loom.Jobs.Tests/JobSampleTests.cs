@@ -179,7 +179,10 @@ internal sealed class JobSampleTests
     }
 
     private static string[] Lines(string text) =>
-        text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        [
+            .. text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .Where(line => !line.StartsWith("// using ", StringComparison.Ordinal)),
+        ];
 
     private sealed record Item(string Name, int Count);
 

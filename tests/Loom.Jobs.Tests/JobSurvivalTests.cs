@@ -31,7 +31,7 @@ internal sealed class JobSurvivalTests
 
         await (
             isInTransaction
-                ? test.Store.CommitAsync(t => jobs.Enqueue(t, B(""), keyed)).AsTask()
+                ? test.Store.CommitAsync(t => jobs.Enqueue(t, B(""), keyed))
                 : (Task)jobs.EnqueuePlainAsync(keyed)
         );
 

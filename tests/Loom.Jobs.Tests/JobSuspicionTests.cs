@@ -58,7 +58,7 @@ internal sealed class JobSuspicionTests
         {
             if (job.Id != "short")
             {
-                await (savesProgress ? job.HeartbeatAsync(1, token) : default);
+                await (savesProgress ? job.HeartbeatAsync(1, token) : Task.CompletedTask);
                 Interlocked.Increment(ref running);
                 await Task.Delay(Timeout.Infinite, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 Interlocked.Decrement(ref running);

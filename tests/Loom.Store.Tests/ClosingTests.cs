@@ -28,7 +28,7 @@ internal sealed class ClosingTests
             machine
         );
         LoomStore store = new(new StoreReplica(node, machine, new LoomOptions()));
-        Task<Revision> put = store.PutAsync("a"u8.ToArray(), "1"u8.ToArray()).AsTask();
+        Task<Revision> put = store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
         await records.Entered.Task.WaitAsync(Timeout);
         await store.DisposeAsync().AsTask().WaitAsync(Timeout);
         Assert.That(records.Disposed, Is.False, "the applier is in the middle of an append");
@@ -59,7 +59,7 @@ internal sealed class ClosingTests
 
         // Less than a second before its end: no mark of the time is under way then, which would hold the end back.
         await Task.Delay(TimeSpan.FromSeconds(1.5));
-        Task<Revision> put = store.PutAsync("a"u8.ToArray(), "1"u8.ToArray()).AsTask();
+        Task<Revision> put = store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
         await records.Entered.Task.WaitAsync(Timeout);
 
         // By then the tasks wait for the applier's lock, to end the lease. A slower machine only tests less.

@@ -16,6 +16,52 @@ namespace Loom.Store.Tests;
 internal sealed class EmbeddingSampleTests
 {
     [Test]
+    public async Task The_first_transaction_takes_the_key_and_the_second_reads_its_owner()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+
+        Assert.That((await TakeAsync()).Succeeded, Is.True);
+        TransactionResult second = await TakeAsync();
+        Assert.That(second.Succeeded, Is.False);
+        Assert.That(((RangeResult)second.Results[0]).KeyValues[0].Value.ToArray(), Is.EqualTo("east"u8.ToArray()));
+
+        async Task<TransactionResult> TakeAsync()
+        {
+            // sample: conditions
+            // using Loom.LowLevel;
+            TransactionResult result = await store.TransactAsync(transaction =>
+                transaction.When(Conditions.Missing("owner")).Put("owner", "east").Otherwise().AddRead("owner")
+            );
+            // end
+            return result;
+        }
+    }
+
+    [Test]
+    public async Task The_everyday_calls_of_the_readme()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+
+        // sample: everyday
+        await store.PutAsync("session/7", "ann", TimeSpan.FromMinutes(20)); // expires by itself
+        string? user = await store.GetAsync<string>("session/7");
+        long visits = await store.IncrementAsync("visits");
+
+        LoomMap<int, Item> items = store.Map<int, Item>("items"); // like a table
+        LoomIndex<string, int, Item> byName = items.AddIndex("name", item => item.Name, unique: true);
+        await items.PutAsync(1, new Item("pear", Count: 3));
+        await items.UpdateAsync(1, item => item! with { Count = item.Count + 1 });
+        LoomRecord<int, Item>? pear = await byName.EqualTo("pear").FirstOrDefaultAsync();
+
+        await using LockHandle held = await store.LockAsync("billing", TimeSpan.FromSeconds(5));
+        // end
+
+        Assert.That((user, visits, pear!.Value.Count, held.IsHeld), Is.EqualTo(("ann", 1, 4, true)));
+        RequireOnPage("everyday");
+        RequireOnPage("conditions");
+    }
+
+    [Test]
     public async Task A_lock_whose_former_holder_cannot_write()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -26,14 +72,11 @@ internal sealed class EmbeddingSampleTests
 
         await using (LockHandle hold = await jobs.AcquireAsync(ct)) // waits its turn; cancelling leaves nothing behind
         {
-            while (!hold.LostToken.IsCancellationRequested) // Lost: its lease was not renewed, or its key was deleted
+            while (!hold.LostToken.IsCancellationRequested) // LostToken: its lease was not renewed, or its key was deleted
             {
                 // Not store.PutAsync: this write is applied only while this process holds the lock.
                 await hold.Fenced.PutAsync("cleanup/at", "17", ct);
-                await hold.Fenced.CommitAsync(
-                    t => t.When(Conditions.Exists("cleanup/at")).Put("cleanup/by", "east1"),
-                    ct
-                );
+                await hold.Fenced.CommitAsync(t => t.Put("cleanup/by", "east1"), ct);
                 break;
             }
         } // the next waiter has the lock at once
@@ -192,6 +235,7 @@ internal sealed class EmbeddingSampleTests
         string page = Directory
             .GetFiles(Path.Combine(TestRun.Repository, "docs", "embed"), "*.md")
             .Append(Path.Combine(TestRun.Repository, "docs", "operate", "backup.md"))
+            .Append(Path.Combine(TestRun.Repository, "README.md"))
             .Select(File.ReadAllText)
             .Single(text => text.Contains(mark, StringComparison.Ordinal));
         string onPage = page.Split(mark)[1].Split("```")[0];
@@ -219,5 +263,8 @@ internal sealed class EmbeddingSampleTests
             }
         }
     }
+
     // end
+
+    private sealed record Item(string Name, int Count);
 }

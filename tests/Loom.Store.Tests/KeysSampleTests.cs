@@ -75,11 +75,10 @@ internal sealed class KeysSampleTests
 
         string? latest = await store.GetAsync<string>(key); // sees every acknowledged write
         KeyValue? here = store.Get(key); // this replica, now: the bytes and their revision
-
-        TransactionResult transaction = await store.CommitAsync(t =>
-            t.When(Conditions.ModRevision(key) == at).Put(key, "200").Otherwise().Get(key)
-        );
         // end
+        TransactionResult transaction = await store.TransactAsync(t =>
+            t.When(Conditions.ModRevision(key) == at).Put(key, "200")
+        );
 
         CancellationToken ct = CancellationToken.None;
 
@@ -90,7 +89,7 @@ internal sealed class KeysSampleTests
         // A key that is deleted unless its lease is renewed:
         LeaseGrant lease = await store.Leases.GrantAsync(TimeSpan.FromSeconds(10), ct);
         await store.PutAsync("workers/7", "here", lease.Id, ct);
-        LeaseRenewal renewal = await store.Leases.KeepAliveAsync(lease.Id, ct); // renewal.Lives: false once it has ended
+        LeaseRenewal renewal = await store.Leases.KeepAliveAsync(lease.Id, ct); // renewal.Exists: false once it has ended
 
         // Every change from a revision on, in order:
         await foreach (WatchBatch batch in store.WatchAsync(KeyRange.Prefix("config/"), from: at.Next, ct))

@@ -168,9 +168,9 @@ internal sealed class LoomAuthChangesTests
         }
 
         ILoomReplica ann = await LoginAsync("ann");
-        long lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
+        LeaseId lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
         await ann.PutAsync(B("a/l"), B("v"), lease);
-        Assert.That((await ann.Leases.ListAsync()).Ids, Is.EqualTo(new[] { lease }));
+        Assert.That((await ann.Leases.ListAsync()).Ids, Is.EqualTo([lease]));
     }
 
     /// <summary>

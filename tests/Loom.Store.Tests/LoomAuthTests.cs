@@ -94,7 +94,7 @@ internal sealed class LoomAuthTests
             await RefusedAsync(() => caller.PutAsync(B("a/1"), B("v")), code);
             await RefusedAsync(() => caller.GetAsync(B("a/1"), ReadConsistency.Linearizable), code);
             await RefusedAsync(() => caller.Leases.GrantAsync(TimeSpan.FromSeconds(60)), code);
-            Assert.That((await caller.Leases.KeepAliveAsync(3)).Exists, Is.False);
+            Assert.That((await caller.Leases.KeepAliveAsync(new LeaseId(3))).Exists, Is.False);
             await RefusedAsync(() => caller.Auth.ListUsersAsync(), code);
             await RefusedAsync(() => caller.ReadBarrierAsync(), code);
             await RefusedAsync(() => caller.Maintenance.ComputeHashAsync(), code);
@@ -175,7 +175,7 @@ internal sealed class LoomAuthTests
     public async Task A_renewal_needs_the_id_of_the_lease_and_no_token()
     {
         ILoomReplica ann = await LoginAsync("ann");
-        long lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
+        LeaseId lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
         await store.PutAsync(B("b/l"), B("v"), lease);
         foreach (
             ILoomReplica caller in (ILoomReplica[])
@@ -200,22 +200,22 @@ internal sealed class LoomAuthTests
     public async Task A_lease_needs_writing_on_all_its_keys()
     {
         ILoomReplica ann = await LoginAsync("ann");
-        long lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
+        LeaseId lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
         await ann.PutAsync(B("a/l"), B("v"), lease);
         Assert.That((await ann.Leases.KeepAliveAsync(lease)).Exists, Is.True);
-        Assert.That((await ann.Leases.GetAsync(lease, keys: true)).Keys.Count, Is.EqualTo(1));
+        Assert.That((await ann.Leases.GetAsync(lease, includeKeys: true)).Keys.Count, Is.EqualTo(1));
         await store.PutAsync(B("b/l"), B("v"), lease);
         await DeniedAsync(() => ann.PutAsync(B("a/m"), B("v"), lease));
         await DeniedAsync(() =>
             ann.TransactAsync(new Transaction([], [], [new PutOperation(B("a/m"), B("v")) { Lease = lease }]))
         );
         await DeniedAsync(() => ann.Leases.RevokeAsync(lease));
-        await DeniedAsync(() => ann.Leases.GetAsync(lease, keys: true));
+        await DeniedAsync(() => ann.Leases.GetAsync(lease, includeKeys: true));
         await DeniedAsync(() => ann.Leases.ListAsync());
         Assert.That((await ann.Leases.GetAsync(lease)).Exists, Is.True, "without its keys it tells nothing of them");
         ILoomReplica root = await LoginAsync("root");
         Assert.That((await root.Leases.KeepAliveAsync(lease)).Exists, Is.True);
-        Assert.That((await root.Leases.ListAsync()).Ids, Is.EqualTo(new[] { lease }));
+        Assert.That((await root.Leases.ListAsync()).Ids, Is.EqualTo([lease]));
         await root.Leases.RevokeAsync(lease);
     }
 
@@ -230,7 +230,7 @@ internal sealed class LoomAuthTests
         await store.Auth.GrantRoleAsync("bob", "writer");
         ILoomReplica ann = await LoginAsync("ann"),
             bob = await LoginAsync("bob");
-        long[] leases =
+        LeaseId[] leases =
         [
             .. await Task.WhenAll(
                 Enumerable.Range(0, 3).Select(async _ => (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id)

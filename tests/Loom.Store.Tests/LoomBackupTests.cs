@@ -120,6 +120,11 @@ internal sealed class LoomBackupTests
         Task<LoomBackupReport> first = LoomBackup.SaveAsync(new Waiting(archive, begun, go.Task), file);
         await begun.Task;
         await Assert.ThrowsAsync<IOException>(() => LoomBackup.SaveAsync(new MemoryStream(archive), file));
+
+        // Under another spelling of the path, only the lock of the file stops it, as it stops another process.
+        await Assert.ThrowsAsync<IOException>(() =>
+            LoomBackup.SaveAsync(new MemoryStream(archive), Path.Combine(root, ".", "backup"))
+        );
         go.SetResult();
         Assert.That((await first).Revision.Number, Is.EqualTo(2));
     }
@@ -189,7 +194,7 @@ internal sealed class LoomBackupTests
             }
             else
             {
-                await store.PutAsync(key, new byte[500], 0, CancellationToken.None);
+                await store.PutAsync(key, new byte[500], LeaseId.None, CancellationToken.None);
             }
         }
     }

@@ -292,7 +292,7 @@ internal sealed class LoomDirectoryTests
         await Task.WhenAll(
             Enumerable
                 .Range(from, keys)
-                .Select(i => store.PutAsync(Encoding.ASCII.GetBytes($"key-{i:d6}"), new byte[100 + i]).AsTask())
+                .Select(i => store.PutAsync(Encoding.ASCII.GetBytes($"key-{i:d6}"), new byte[100 + i]))
         );
 
     private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });

@@ -22,15 +22,15 @@ internal sealed class LoomLeasesTests
             new LoomOptions { ElectionTimeout = TimeSpan.FromMilliseconds(1000) }
         );
         LeaseGrant least = await store.Leases.GrantAsync(TimeSpan.FromSeconds(-1));
-        LeaseGrant rounded = await store.Leases.GrantAsync(TimeSpan.FromMilliseconds(5001), id: -7);
+        LeaseGrant rounded = await store.Leases.GrantAsync(TimeSpan.FromMilliseconds(5001), id: new LeaseId(-7));
         Assert.That(
-            (least.TimeToLive, least.Id > 0, least.Revision),
+            (least.TimeToLive, least.Id.Number > 0, least.Revision),
             Is.EqualTo((TimeSpan.FromSeconds(2), true, new Revision(1)))
         );
-        Assert.That((rounded.TimeToLive, rounded.Id), Is.EqualTo((TimeSpan.FromSeconds(6), -7)));
-        Assert.That((await store.Leases.ListAsync()).Ids, Is.EqualTo(new[] { least.Id, -7 }));
+        Assert.That((rounded.TimeToLive, rounded.Id.Number), Is.EqualTo((TimeSpan.FromSeconds(6), -7)));
+        Assert.That((await store.Leases.ListAsync()).Ids, Is.EqualTo(new[] { least.Id, new LeaseId(-7) }));
         Assert.That(
-            async () => await store.Leases.GrantAsync(TimeSpan.FromSeconds(5), id: -7),
+            async () => await store.Leases.GrantAsync(TimeSpan.FromSeconds(5), id: new LeaseId(-7)),
             Refused(LoomErrorCode.LeaseExists)
         );
         Assert.That(
@@ -47,25 +47,25 @@ internal sealed class LoomLeasesTests
     public async Task A_lease_knows_its_keys_and_its_time()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
-        await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: 1);
-        await store.PutAsync(B, B, lease: 1);
-        await store.PutAsync(A, A, lease: 1);
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: new LeaseId(1));
+        await store.PutAsync(B, B, lease: new LeaseId(1));
+        await store.PutAsync(A, A, lease: new LeaseId(1));
         node.ClusterTime = 20 * Second;
-        LeaseState state = await store.Leases.GetAsync(1, keys: true);
+        LeaseState state = await store.Leases.GetAsync(new LeaseId(1), includeKeys: true);
         Assert.That(
             (state.Exists, state.TimeToLive.TotalSeconds, state.Remaining.TotalSeconds),
             Is.EqualTo((true, 60.0, 39.0)),
             "a started second does not count"
         );
         Assert.That(state.Keys.Select(key => key.ToArray()), Is.EqualTo(new[] { A, B }));
-        Assert.That((await store.Leases.GetAsync(1)).Keys, Is.Empty);
-        Assert.That((await store.Leases.KeepAliveAsync(1)).TimeToLive.TotalSeconds, Is.EqualTo(60));
-        Assert.That((await store.Leases.GetAsync(1)).Remaining.TotalSeconds, Is.EqualTo(60));
-        Assert.That(await store.Leases.RevokeAsync(1), Is.EqualTo(new Revision(4)));
+        Assert.That((await store.Leases.GetAsync(new LeaseId(1))).Keys, Is.Empty);
+        Assert.That((await store.Leases.KeepAliveAsync(new LeaseId(1))).TimeToLive.TotalSeconds, Is.EqualTo(60));
+        Assert.That((await store.Leases.GetAsync(new LeaseId(1))).Remaining.TotalSeconds, Is.EqualTo(60));
+        Assert.That(await store.Leases.RevokeAsync(new LeaseId(1)), Is.EqualTo(new Revision(4)));
         Assert.That((store.Get(A), store.Get(B)), Is.EqualTo(((KeyValue?)null, (KeyValue?)null)));
-        Assert.That((await store.Leases.GetAsync(1)).Exists, Is.False);
-        Assert.That((await store.Leases.KeepAliveAsync(1)).Exists, Is.False);
-        Assert.That(async () => await store.Leases.RevokeAsync(1), Refused(LoomErrorCode.LeaseNotFound));
+        Assert.That((await store.Leases.GetAsync(new LeaseId(1))).Exists, Is.False);
+        Assert.That((await store.Leases.KeepAliveAsync(new LeaseId(1))).Exists, Is.False);
+        Assert.That(async () => await store.Leases.RevokeAsync(new LeaseId(1)), Refused(LoomErrorCode.LeaseNotFound));
     }
 
     /// <summary>The leader's task: it looks four times a second, after two heartbeats.</summary>
@@ -74,17 +74,17 @@ internal sealed class LoomLeasesTests
     public async Task A_lease_that_is_due_ends_by_itself()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
-        await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: 1);
-        await store.Leases.GrantAsync(TimeSpan.FromSeconds(61), id: 2);
-        await store.PutAsync(A, A, lease: 1);
-        await store.PutAsync(B, B, lease: 2);
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: new LeaseId(1));
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(61), id: new LeaseId(2));
+        await store.PutAsync(A, A, lease: new LeaseId(1));
+        await store.PutAsync(B, B, lease: new LeaseId(2));
         node.ClusterTime = 59 * Second;
         await Task.Delay(1000);
         Assert.That(store.Get(A), Is.Not.Null);
         node.ClusterTime = (60 * Second) + 900_000_000;
         await Wait.UntilAsync(() => store.Get(A) is null);
         Assert.That(store.Get(B), Is.Not.Null);
-        Assert.That((await store.Leases.ListAsync()).Ids, Is.EqualTo(new long[] { 2 }));
+        Assert.That((await store.Leases.ListAsync()).Ids, Is.EqualTo([new LeaseId(2)]));
     }
 
     /// <summary>An entry ends 1,024 at most.</summary>
@@ -94,12 +94,12 @@ internal sealed class LoomLeasesTests
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         for (int id = 1; id <= 2_500; id++)
         {
-            await store.Leases.GrantAsync(TimeSpan.FromSeconds(10), id);
+            await store.Leases.GrantAsync(TimeSpan.FromSeconds(10), new LeaseId(id));
         }
 
         long before = node.Proposals;
         node.ClusterTime = 100 * Second;
-        await Wait.UntilAsync(() => store.Leases.ListAsync().AsTask().GetAwaiter().GetResult().Ids.Count == 0);
+        await Wait.UntilAsync(() => store.Leases.ListAsync().GetAwaiter().GetResult().Ids.Count == 0);
         Assert.That(node.Proposals - before, Is.EqualTo(3));
     }
 
@@ -146,7 +146,10 @@ internal sealed class LoomLeasesTests
             sent.Select(ids => ids.Count),
             Is.EqualTo(new[] { 1, CommandLimits.MaxLeases, 1500 - CommandLimits.MaxLeases })
         );
-        Assert.That(rest.Select(task => task.Result.TimeToLive.TotalSeconds / task.Result.Id), Is.All.EqualTo(10));
+        Assert.That(
+            rest.Select(task => task.Result.TimeToLive.TotalSeconds / task.Result.Id.Number),
+            Is.All.EqualTo(10)
+        );
     }
 
     /// <summary>More bursts than entries may be under way: a place that one of them kept would be missed.</summary>
@@ -299,11 +302,14 @@ internal sealed class LoomLeasesTests
         );
         Assert.That(
             await renewals.RenewAsync(null, 1, default),
-            Is.EqualTo(new LeaseRenewal(new Revision(7), 1, TimeSpan.FromSeconds(60)))
+            Is.EqualTo(new LeaseRenewal(new Revision(7), new LeaseId(1), TimeSpan.FromSeconds(60)))
         );
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         node.Deduplicates = true;
-        Assert.That(async () => await store.Leases.KeepAliveAsync(1), Throws.TypeOf<OutcomeUnknownException>());
+        Assert.That(
+            async () => await store.Leases.KeepAliveAsync(new LeaseId(1)),
+            Throws.TypeOf<OutcomeUnknownException>()
+        );
     }
 
     /// <summary>
@@ -313,11 +319,11 @@ internal sealed class LoomLeasesTests
     public async Task Only_what_adds_to_the_state_is_kept_out_of_the_reserve()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
-        await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: 1);
-        await store.PutAsync(A, A, lease: 1);
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: new LeaseId(1));
+        await store.PutAsync(A, A, lease: new LeaseId(1));
         Assert.That(node.Reserved, Is.Zero);
-        await store.Leases.KeepAliveAsync(1);
-        await store.Leases.RevokeAsync(1);
+        await store.Leases.KeepAliveAsync(new LeaseId(1));
+        await store.Leases.RevokeAsync(new LeaseId(1));
         await store.DeleteAsync(KeyRange.All);
         await store.Maintenance.CompactAsync(new Revision(2));
         Assert.That((node.Proposals, node.Reserved), Is.EqualTo((6, 4)));
@@ -327,18 +333,22 @@ internal sealed class LoomLeasesTests
     public async Task Alarms_stop_grants_and_let_renewals_pass()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: 1);
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: new LeaseId(1));
         await store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
         Assert.That(
             async () => await store.Leases.GrantAsync(TimeSpan.FromSeconds(60)),
             Refused(LoomErrorCode.NoSpace)
         );
-        Assert.That((await store.Leases.KeepAliveAsync(1)).Exists, Is.True);
+        Assert.That((await store.Leases.KeepAliveAsync(new LeaseId(1))).Exists, Is.True);
         await store.Maintenance.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(1));
-        Assert.That((await store.Leases.KeepAliveAsync(1)).Exists, Is.True, "or all would be due when it is disarmed");
-        Assert.That(async () => await store.Leases.RevokeAsync(1), Refused(LoomErrorCode.CorruptAlarm));
+        Assert.That(
+            (await store.Leases.KeepAliveAsync(new LeaseId(1))).Exists,
+            Is.True,
+            "or all would be due when it is disarmed"
+        );
+        Assert.That(async () => await store.Leases.RevokeAsync(new LeaseId(1)), Refused(LoomErrorCode.CorruptAlarm));
         await store.Maintenance.DisarmAlarmAsync(AlarmKind.Corrupt, new MemberId(1));
-        await store.Leases.RevokeAsync(1);
+        await store.Leases.RevokeAsync(new LeaseId(1));
     }
 
     private static NUnit.Framework.Constraints.EqualConstraint<LoomErrorCode> Refused(LoomErrorCode code) =>

@@ -36,9 +36,13 @@ internal sealed class LoomStoreTests
     public async Task Conditions_read_like_the_sentence_they_are()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        TransactionResult created = await store.CommitAsync(t => t.When(Missing("a")).Put(A, A).Otherwise().Get(A));
-        TransactionResult again = await store.CommitAsync(t => t.When(Missing("a")).Put(A, B).Otherwise().Get(A));
-        TransactionResult third = await store.CommitAsync(t =>
+        TransactionResult created = await store.TransactAsync(t =>
+            t.When(Missing("a")).Put(A, A).Otherwise().AddRead(KeyRange.Single(A))
+        );
+        TransactionResult again = await store.TransactAsync(t =>
+            t.When(Missing("a")).Put(A, B).Otherwise().AddRead(KeyRange.Single(A))
+        );
+        TransactionResult third = await store.TransactAsync(t =>
             t.When(Version(A) == 1)
                 .When(Version("a") != 2)
                 .When(ModRevision(A) < 3)
@@ -70,11 +74,13 @@ internal sealed class LoomStoreTests
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         await store.PutAsync(A, A);
         long proposals = node.Proposals;
-        TransactionResult result = await store.CommitAsync(t => t.When(Exists("a")).Get(A).Otherwise().Get(B));
+        TransactionResult result = await store.TransactAsync(t =>
+            t.When(Exists("a")).AddRead(KeyRange.Single(A)).Otherwise().AddRead(KeyRange.Single(B))
+        );
         Assert.That((result.Succeeded, node.Proposals), Is.EqualTo((true, proposals)));
         Assert.That(
             async () =>
-                await store.CommitAsync(t => t.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(99) })),
+                await store.TransactAsync(t => t.AddRead(new RangeQuery(KeyRange.All) { Revision = new Revision(99) })),
             Refused(LoomErrorCode.FutureRevision)
         );
     }
@@ -120,7 +126,7 @@ internal sealed class LoomStoreTests
             Refused(LoomErrorCode.ValueProvided)
         );
         Assert.That(
-            async () => await store.PutAsync(new PutOperation(A, A) { KeepLease = true, Lease = 1 }),
+            async () => await store.PutAsync(new PutOperation(A, A) { KeepLease = true, Lease = new LeaseId(1) }),
             Refused(LoomErrorCode.LeaseProvided)
         );
         Assert.That(async () => await store.DeleteAsync(KeyRange.Single("")), Refused(LoomErrorCode.EmptyKey));
@@ -130,13 +136,9 @@ internal sealed class LoomStoreTests
         );
         Assert.That(
             async () =>
-                await store.CommitAsync(t =>
-                {
-                    for (int i = 0; i < 129; i++)
-                    {
-                        t.Get(A);
-                    }
-                }),
+                await store.TransactAsync(t =>
+                    Enumerable.Range(0, 129).Aggregate(t, (more, _) => more.AddRead(KeyRange.Single(A)))
+                ),
             Refused(LoomErrorCode.TooManyOperations)
         );
         Assert.That(async () => await store.PutAsync(A, new byte[1536 * 1024]), Refused(LoomErrorCode.RequestTooLarge));
@@ -153,7 +155,10 @@ internal sealed class LoomStoreTests
     public async Task Refusals_of_the_machine_carry_their_code_and_what_to_do()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        Assert.That(async () => await store.PutAsync(A, A, lease: 9), Refused(LoomErrorCode.LeaseNotFound));
+        Assert.That(
+            async () => await store.PutAsync(A, A, lease: new LeaseId(9)),
+            Refused(LoomErrorCode.LeaseNotFound)
+        );
         Assert.That(
             async () => await store.PutAsync(new PutOperation(A, default) { KeepValue = true }),
             Refused(LoomErrorCode.KeyNotFound)
@@ -282,21 +287,26 @@ internal sealed class LoomStoreTests
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         node.Deduplicates = true;
         PutResult put = await store.PutAsync(new PutOperation(A, A) { IncludePrevious = true });
-        TransactionResult transaction = await store.CommitAsync(t => t.When(Exists("a")).Put(B, B).Get(A));
+        TransactionResult transaction = await store.TransactAsync(t =>
+            t.When(Exists("a")).Put(B, B).AddRead(KeyRange.Single(A))
+        );
         DeleteResult delete = await store.DeleteAsync(KeyRange.All);
         using (Assert.EnterMultipleScope())
         {
-            Assert.That((put.Revision.Number, put.Deduplicated), Is.EqualTo((2L, true)));
+            Assert.That((put.Revision.Number, put.WasConfirmedByRetry), Is.EqualTo((2L, true)));
             Assert.That(
                 (
                     transaction.Revision.Number,
                     transaction.Succeeded,
-                    transaction.Deduplicated,
+                    transaction.WasConfirmedByRetry,
                     transaction.Results.Count
                 ),
                 Is.EqualTo((3L, true, true, 0))
             );
-            Assert.That((delete.Revision.Number, delete.DeletedCount, delete.Deduplicated), Is.EqualTo((4L, 2L, true)));
+            Assert.That(
+                (delete.Revision.Number, delete.DeletedCount, delete.WasConfirmedByRetry),
+                Is.EqualTo((4L, 2L, true))
+            );
         }
     }
 
@@ -369,7 +379,7 @@ internal sealed class LoomStoreTests
             .And.Message.StartsWith($"LOOM{(int)code}: ");
 
     /// <summary>OutcomeUnknownException is a LoomException: wraps it so that one Assert.Throws fits both.</summary>
-    private static async Task Catch(ValueTask<Revision> call)
+    private static async Task Catch(Task<Revision> call)
     {
         try
         {

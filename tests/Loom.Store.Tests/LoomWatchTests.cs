@@ -33,7 +33,11 @@ internal sealed class LoomWatchTests
         await store.PutAsync(A, A);
         IAsyncEnumerable<WatchBatch> watch = store.WatchAsync(KeyRange.All, cancellationToken: limit.Token);
         await store.PutAsync(A, B);
-        await store.CommitAsync(t => t.Delete(KeyRange.Single(A)).Put(B, A));
+        await store.CommitAsync(t =>
+        {
+            t.Delete(KeyRange.Single(A));
+            t.Put(B, A);
+        });
         List<string> seen = await TakeAsync(watch, 3);
         Assert.That(seen, Is.EqualTo(["3 put a=b", "4 delete a", "4 put b=a"]));
     }
@@ -282,7 +286,11 @@ internal sealed class LoomWatchTests
                             byte[] key = Encoding.UTF8.GetBytes(
                                 string.Create(CultureInfo.InvariantCulture, $"k{i % 50}")
                             );
-                            await store.CommitAsync(t => t.Put(One(key, 1), key).Put(One(key, 2), key));
+                            await store.CommitAsync(t =>
+                            {
+                                t.Put(One(key, 1), key);
+                                t.Put(One(key, 2), key);
+                            });
                         }
                     })
                 ),

@@ -31,7 +31,7 @@ internal sealed class RestartTests
         ];
         LoomStore first = await LoomStore.OpenAsync(Options(members, 0));
         LoomStore second = await LoomStore.OpenAsync(Options(members, 1));
-        await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => first.PutAsync(Key(i), Key(i)).AsTask()));
+        await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => first.PutAsync(Key(i), Key(i))));
         // What is known to be committed is saved with the next append.
         await second.PutAsync(Key(Keys), Key(Keys));
         await second.PutAsync(Key(Keys + 1), Key(Keys + 1));
@@ -105,9 +105,7 @@ internal sealed class RestartTests
         for (int round = 0; round < 5; round++)
         {
             fourRounds = live.Status.Raft.AppliedIndex;
-            await Task.WhenAll(
-                Enumerable.Range(0, Keys / 3).Select(i => live.PutAsync(Key(i), Key(i + round)).AsTask())
-            );
+            await Task.WhenAll(Enumerable.Range(0, Keys / 3).Select(i => live.PutAsync(Key(i), Key(i + round))));
         }
 
         long deadline = Environment.TickCount64 + 60_000;
@@ -274,7 +272,7 @@ internal sealed class RestartTests
         long last;
         await using (LoomStore first = await LoomStore.OpenAsync(options))
         {
-            await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => first.PutAsync(Key(i), Key(i)).AsTask()));
+            await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => first.PutAsync(Key(i), Key(i))));
 
             // The member may write an entry of its own, which must not come after the last one.
             await Wait.UntilAsync(() => first.Status.Raft.AppliedIndex == first.Status.Raft.LastIndex);

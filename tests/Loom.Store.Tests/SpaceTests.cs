@@ -74,7 +74,7 @@ internal sealed class SpaceTests
             byte[] value = Enumerable.Repeat((byte)round, Bytes).ToArray();
             foreach (int[] part in Enumerable.Range(0, Keys).Chunk(200))
             {
-                await Task.WhenAll(part.Select(i => store.PutAsync(Key(i), value).AsTask()));
+                await Task.WhenAll(part.Select(i => store.PutAsync(Key(i), value)));
             }
         }
 

@@ -8,6 +8,6 @@ internal static class OwnEntries
     {
         Compare any = new(KeyRange.Single(key), CompareTarget.Value, CompareOperator.Equal);
         Operation[] put = [new PutOperation(key, value)];
-        return store.TransactAsync(new Transaction([any], put, put)).AsTask();
+        return store.TransactAsync(new Transaction([any], put, put));
     }
 }

@@ -30,7 +30,7 @@ internal static class ClientSpeed
         [
             (
                 "put",
-                i => loom.PutAsync(keys[i].Memory, value.Memory, cancellationToken: token).AsTask(),
+                i => loom.PutAsync(keys[i].Memory, value.Memory, cancellationToken: token),
                 i =>
                     etcd.PutAsync(
                         new Etcdserverpb.PutRequest { Key = keys[i], Value = value },

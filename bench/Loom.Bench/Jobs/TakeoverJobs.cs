@@ -39,14 +39,14 @@ internal sealed class TakeoverJobs(ILoomReplica store)
     public async Task AwaitRenewalAsync()
     {
         long holder = JobRecord.Read(store.Get(jobs.Keys.Running[IdOf(0)])!.Value).WorkerId;
-        long lease = store.Get(jobs.Keys.WorkerKey(holder))!.Lease;
+        long lease = (store.Get(jobs.Keys.WorkerKey(holder))!.Lease).Number;
         TimeSpan last = TimeSpan.MaxValue;
         await JobLoad.UntilAsync(
             "a renewal of the holder's lease",
             async () =>
             {
                 TimeSpan before = last;
-                last = (await store.Leases.GetAsync(lease)).Remaining;
+                last = (await store.Leases.GetAsync(new LeaseId(lease))).Remaining;
                 return last > before;
             },
             CancellationToken.None

@@ -69,17 +69,17 @@ public class TypedBenchmarks
         directory = Directory.CreateTempSubdirectory("loom-bench-").FullName;
         store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
         map = new LoomMap<string, StockItem>(store, "map");
-        await Task.WhenAll(Keys.Select(key => store.PutAsync(key, Item).AsTask()));
-        await Task.WhenAll(Keys.Select(key => map.PutAsync(key, Item).AsTask()));
+        await Task.WhenAll(Keys.Select(key => store.PutAsync(key, Item)));
+        await Task.WhenAll(Keys.Select(key => map.PutAsync(key, Item)));
     }
 
     private int Next() => next = next + 1 == Count ? 0 : next + 1;
 
-    private Task PutManyAsync(Func<int, ValueTask<Revision>> put)
+    private Task PutManyAsync(Func<int, Task<Revision>> put)
     {
         for (int i = 0; i < AtOnce; i++)
         {
-            puts[i] = put(Next()).AsTask();
+            puts[i] = put(Next());
         }
 
         return Task.WhenAll(puts);

@@ -94,9 +94,9 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
     /// <summary>Gets in the farthest datacenter, beside 1,000 puts a second at the leader to other keys.</summary>
     public async Task<Samples> BesideWritesAsync()
     {
-        Task<Samples> writes = Samples.AtRateAsync(1000, 6, i =>
+        Task<Samples> writes = Samples.AtRateAsync(1000, 6, i => new ValueTask<Revision>(
             stores[Links.Leader].PutAsync(AllKeys[i % 1000], Value)
-        );
+        ));
         await Task.Delay(500);
         Samples reads = await Samples.AtRateAsync(2000, 5, _ => Far.GetAsync(AllKeys[Random.Shared.Next(1000, Keys)]));
         _ = await writes;
@@ -112,9 +112,7 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
             int rank = Array.BinarySearch(Zipf, Random.Shared.NextDouble() * Zipf[^1]);
             (LoomStore store, ReadOnlyMemory<byte> key) = (stores[i % 3], AllKeys[rank < 0 ? ~rank : rank]);
             await (
-                Random.Shared.Next(100) < 5
-                    ? store.PutAsync(key, Value).AsTask()
-                    : reads.TimeAsync(() => store.GetAsync(key))
+                Random.Shared.Next(100) < 5 ? store.PutAsync(key, Value) : reads.TimeAsync(() => store.GetAsync(key))
             );
             return i;
         });
@@ -122,7 +120,7 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
     }
 
     public Task<Samples> WritesAsync(int member) =>
-        Samples.AtRateAsync(50, 2, i => stores[member].PutAsync(AllKeys[i], Value));
+        Samples.AtRateAsync(50, 2, i => new ValueTask<Revision>(stores[member].PutAsync(AllKeys[i], Value)));
 
     public void RequireLeader()
     {

@@ -31,8 +31,14 @@ internal sealed class DataOperations(ResponseBudget responses)
         if (request.Txn is { } txn)
         {
             Transaction transaction = TransactionOf(txn, isWrite: false);
-            TransactionResult read = await WithinBudgetAsync(context, request.MaxBytes, isWrite: false, bytes =>
-                caller.TransactAsync(transaction with { MaxBytes = bytes }, consistency, CancellationToken.None)
+            TransactionResult read = await WithinBudgetAsync<TransactionResult>(
+                context,
+                request.MaxBytes,
+                isWrite: false,
+                bytes =>
+                    new(
+                        caller.TransactAsync(transaction with { MaxBytes = bytes }, consistency, CancellationToken.None)
+                    )
             );
             return new ReadResponse { Revision = read.Revision.Number, Txn = ResponseTranslation.Txn(txn, read, null) };
         }
@@ -89,7 +95,7 @@ internal sealed class DataOperations(ResponseBudget responses)
                 return new()
                 {
                     Revision = put.Revision.Number,
-                    Deduplicated = put.Deduplicated,
+                    Deduplicated = put.WasConfirmedByRetry,
                     Put = new() { PrevKv = previous },
                 };
             case StoreWrite.WriteOneofCase.Delete:
@@ -98,12 +104,18 @@ internal sealed class DataOperations(ResponseBudget responses)
                 return await TransactAsync(caller, write, context);
             case StoreWrite.WriteOneofCase.Grant when write.Grant.ID != 0:
                 TimeSpan time = TimeSpan.FromSeconds(Math.Clamp(write.Grant.TTL, 0, MostSeconds));
-                LeaseGrant lease = await caller.Leases.GrantAsync(time, write.Grant.ID, CancellationToken.None);
+                LeaseGrant lease = await caller.Leases.GrantAsync(
+                    time,
+                    new LeaseId(write.Grant.ID),
+                    CancellationToken.None
+                );
                 return new() { Revision = lease.Revision.Number, GrantedSeconds = (long)lease.TimeToLive.TotalSeconds };
             case StoreWrite.WriteOneofCase.Revoke:
                 return new()
                 {
-                    Revision = (await caller.Leases.RevokeAsync(write.Revoke.ID, CancellationToken.None)).Number,
+                    Revision = (
+                        await caller.Leases.RevokeAsync(new LeaseId(write.Revoke.ID), CancellationToken.None)
+                    ).Number,
                 };
             case StoreWrite.WriteOneofCase.Compact:
                 Revision to = new(write.Compact.Revision);
@@ -121,13 +133,13 @@ internal sealed class DataOperations(ResponseBudget responses)
     private async ValueTask<WriteResponse> DeleteAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
     {
         DeleteOperation delete = RequestTranslation.Delete(write.Delete);
-        DeleteResult result = await WithinBudgetAsync(context, write.MaxBytes, isWrite: true, bytes =>
-            caller.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None)
+        DeleteResult result = await WithinBudgetAsync<DeleteResult>(context, write.MaxBytes, isWrite: true, bytes =>
+            new(caller.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None))
         );
         return new WriteResponse
         {
             Revision = result.Revision.Number,
-            Deduplicated = result.Deduplicated,
+            Deduplicated = result.WasConfirmedByRetry,
             Delete = new()
             {
                 Deleted = result.DeletedCount,
@@ -149,15 +161,18 @@ internal sealed class DataOperations(ResponseBudget responses)
                 : throw Invalid("A transaction that adds must have one put");
         }
 
-        TransactionResult result = await WithinBudgetAsync(context, write.MaxBytes, isWrite: true, bytes =>
-            caller.TransactAsync(transaction with { MaxBytes = bytes }, null, CancellationToken.None)
+        TransactionResult result = await WithinBudgetAsync<TransactionResult>(
+            context,
+            write.MaxBytes,
+            isWrite: true,
+            bytes => new(caller.TransactAsync(transaction with { MaxBytes = bytes }, null, CancellationToken.None))
         );
         return new WriteResponse
         {
             Revision = result.Revision.Number,
-            Deduplicated = result.Deduplicated,
+            Deduplicated = result.WasConfirmedByRetry,
             Sum = result.Sum,
-            Txn = result.Deduplicated
+            Txn = result.WasConfirmedByRetry
                 ? new() { Succeeded = result.Succeeded }
                 : ResponseTranslation.Txn(write.Txn, result, null),
         };

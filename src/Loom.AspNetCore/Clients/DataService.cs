@@ -92,11 +92,13 @@ internal sealed class DataService(
         ServerCallContext context
     )
     {
-        LeaseRenewal lease = await callers.For(context).Leases.KeepAliveAsync(request.ID, CancellationToken.None);
+        LeaseRenewal lease = await callers
+            .For(context)
+            .Leases.KeepAliveAsync(new LeaseId(request.ID), CancellationToken.None);
         return new Wire.LeaseKeepAliveResponse
         {
             Header = new Wire.ResponseHeader { Revision = lease.Revision.Number },
-            ID = lease.Id,
+            ID = lease.Id.Number,
             TTL = (long)lease.TimeToLive.TotalSeconds,
         };
     }
@@ -109,7 +111,7 @@ internal sealed class DataService(
         streams.RunAsync(context, async ending =>
             await DataWatch.RunAsync(
                 await callers.RequireUserAsync(context),
-                context.GetHttpContext().Features.Get<StoreHistory>() ?? store.History(),
+                context.GetHttpContext().Features.Get<StoreHistory>() ?? store.History,
                 request,
                 responseStream,
                 ending.Token

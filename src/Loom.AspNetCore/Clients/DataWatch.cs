@@ -92,7 +92,7 @@ internal static class DataWatch
         {
             Revision = batch.Revision.Number,
             CurrentRevision = batch.StoreRevision.Number,
-            History = batch.IsHistory,
+            History = batch.IsCatchingUp,
             Bookmark = message.Watch is null,
             Events = { batch.Events.Select(WatchTranslation.Event) },
         };

@@ -10,7 +10,7 @@ internal sealed partial class DashboardActions
     public async Task<JsonObject> SteerAsync(DashboardCall call, ConnectionInfo connection)
     {
         await call.Store.Auth.RequireRootAsync(call.Token);
-        JobQueue queue = DashboardJobs.Queue(call, (write, token) => call.Store.TransactAsync(write, null, token));
+        JobQueue queue = DashboardJobs.Queue(call, (write, token) => new(call.Store.TransactAsync(write, null, token)));
         string action = call.Text("action");
         (string effect, Func<Task> apply) = await PlanAsync(call, queue, action);
         if (call.IsSet("apply"))

@@ -156,7 +156,7 @@ internal static class DashboardJobs
             ["kind"] = Cut(job.Kind),
             ["orderKey"] = Cut(job.OrderKey, LongestId),
             ["concurrencyKey"] = Cut(job.ConcurrencyKey, LongestId),
-            ["waitsFor"] = Cut(job.WaitsFor),
+            ["waitsFor"] = Cut(job.WaitDescription),
             ["endsAs"] = Text(job.EndsAs),
             ["isUndone"] = job.IsUndone,
             ["worker"] = Cut(job.Worker),

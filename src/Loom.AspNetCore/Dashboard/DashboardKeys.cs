@@ -66,7 +66,7 @@ internal static class DashboardKeys
             ["revision"] = pair.ModRevision.Number,
             ["created"] = pair.CreateRevision.Number,
             ["version"] = pair.Version,
-            ["leased"] = pair.Lease != 0,
+            ["leased"] = pair.Lease != LeaseId.None,
         };
 
     public static long Count(ILoomReplica store, KeyRange range) =>

@@ -15,7 +15,7 @@ internal static class ClaimCalls
     private static readonly TimeSpan OwnTime = TimeSpan.FromSeconds(60);
 
     public static async Task<long> LeaseAsync(ILoomReplica store, long lease) =>
-        lease != 0 ? lease : (await store.Leases.GrantAsync(OwnTime, 0, CancellationToken.None)).Id;
+        lease != 0 ? lease : (await store.Leases.GrantAsync(OwnTime, LeaseId.None, CancellationToken.None)).Id.Number;
 
     /// <summary>
     /// Waits for the first place. A campaigner's <paramref name="value"/> replaces what its lease's claim said before;
@@ -76,7 +76,7 @@ internal static class ClaimCalls
         {
             if (ownLease != 0)
             {
-                await store.Leases.RevokeAsync(ownLease, CancellationToken.None);
+                await store.Leases.RevokeAsync(new LeaseId(ownLease), CancellationToken.None);
             }
             else if (claim is not null)
             {

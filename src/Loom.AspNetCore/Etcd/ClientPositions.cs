@@ -42,7 +42,7 @@ internal sealed class ClientPositions(ILoomReplica store)
 
     private async ValueTask<StoreHistory?> CheckAsync(string cluster, string position)
     {
-        StoreHistory history = store.History();
+        StoreHistory history = store.History;
         Lineage own = Require(cluster);
         HistoryPosition seen =
             position.Length == 0

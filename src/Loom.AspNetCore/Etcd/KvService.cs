@@ -93,7 +93,9 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         {
             bool isSerializable = RequestTranslation.IsSerializable(request);
             result = await ReadAsync(context, isSerializable, (store, transaction), static (read, consistency) =>
-                read.store.TransactAsync(read.transaction, consistency, CancellationToken.None)
+                new ValueTask<TransactionResult>(
+                    read.store.TransactAsync(read.transaction, consistency, CancellationToken.None)
+                )
             );
         }
         catch (ResponseTooLargeException large)
@@ -134,9 +136,9 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         catch (ResponseTooLargeException large)
         {
             // It was not proposed.
-            return await responses.WriteAsync(context, large.Bytes, bytes =>
+            return await responses.WriteAsync(context, large.Bytes, bytes => new ValueTask<DeleteResult>(
                 store.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None)
-            );
+            ));
         }
     }
 
@@ -160,7 +162,16 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
     )
     {
         ValueTask<TransactionResult> RunAsync(long bytes) =>
-            store.TransactAsync(transaction with { MaxBytes = bytes }, ReadConsistency.Local, CancellationToken.None);
+            new(
+                store.TransactAsync(
+                    transaction with
+                    {
+                        MaxBytes = bytes,
+                    },
+                    ReadConsistency.Local,
+                    CancellationToken.None
+                )
+            );
         return transaction.IsReadOnly
             ? responses.ReadAsync(context, large, RunAsync)
             : responses.WriteAsync(context, large, RunAsync);

@@ -29,13 +29,13 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
             .For(context)
             .Leases.GrantAsync(
                 TimeSpan.FromSeconds(Math.Clamp(request.TTL, 0, MostSeconds)),
-                request.ID,
+                new LeaseId(request.ID),
                 CancellationToken.None
             );
         return new Wire.LeaseGrantResponse
         {
             Header = headers.At(lease.Revision),
-            ID = lease.Id,
+            ID = lease.Id.Number,
             TTL = (long)lease.TimeToLive.TotalSeconds,
         };
     }
@@ -47,7 +47,9 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     {
         return new Wire.LeaseRevokeResponse
         {
-            Header = headers.At(await callers.For(context).Leases.RevokeAsync(request.ID, CancellationToken.None)),
+            Header = headers.At(
+                await callers.For(context).Leases.RevokeAsync(new LeaseId(request.ID), CancellationToken.None)
+            ),
         };
     }
 
@@ -73,11 +75,13 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         ServerCallContext context
     )
     {
-        LeaseState lease = await callers.For(context).Leases.GetAsync(request.ID, request.Keys, CancellationToken.None);
+        LeaseState lease = await callers
+            .For(context)
+            .Leases.GetAsync(new LeaseId(request.ID), request.Keys, CancellationToken.None);
         Wire.LeaseTimeToLiveResponse response = new()
         {
             Header = headers.At(lease.Revision),
-            ID = lease.Id,
+            ID = lease.Id.Number,
             TTL = -1,
         };
         if (lease.Exists)
@@ -97,7 +101,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     {
         LeaseList list = await callers.For(context).Leases.ListAsync(CancellationToken.None);
         Wire.LeaseLeasesResponse response = new() { Header = headers.At(list.Revision) };
-        response.Leases.Add(list.Ids.Select(id => new Wire.LeaseStatus { ID = id }));
+        response.Leases.Add(list.Ids.Select(id => new Wire.LeaseStatus { ID = id.Number }));
         return response;
     }
 
@@ -154,7 +158,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
                 Wire.LeaseKeepAliveResponse response = new()
                 {
                     Header = headers.At(lease.Revision),
-                    ID = lease.Id,
+                    ID = lease.Id.Number,
                     TTL = (long)lease.TimeToLive.TotalSeconds,
                 };
                 await responses.WriteAsync(response, ending);
@@ -181,9 +185,10 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
             {
                 // Not with the stream's token: the renewal is on its way, and each such wait would cost more than the
                 // rest of it.
-                Task<LeaseRenewal> result = store
-                    .Leases.KeepAliveAsync(requests.Current.ID, CancellationToken.None)
-                    .AsTask();
+                Task<LeaseRenewal> result = store.Leases.KeepAliveAsync(
+                    new LeaseId(requests.Current.ID),
+                    CancellationToken.None
+                );
                 await results.WriteAsync(result, cancellationToken);
             }
 

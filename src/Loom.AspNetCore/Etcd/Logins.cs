@@ -64,7 +64,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
 
         signed.RequireIssuer();
         AuthStatus right = await auth.CheckPasswordAsync(request.User, request.Password, request.Origin, token);
-        return new AuthToken(right.Revision, signed.Issue(request.User, right.AuthRevision));
+        return new AuthToken { Revision = right.Revision, Text = signed.Issue(request.User, right.AuthRevision) };
     }
 
     private async Task<AuthToken> WithFallbackAsync(LoomAuth auth, LoginRequest request, CancellationToken token)
@@ -93,7 +93,11 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
                 );
             }
 
-            return new AuthToken(right.Revision, LocalPrefix + local.Value.Issue(request.User, right.AuthRevision));
+            return new AuthToken
+            {
+                Revision = right.Revision,
+                Text = LocalPrefix + local.Value.Issue(request.User, right.AuthRevision),
+            };
         }
     }
 

@@ -276,7 +276,7 @@ internal sealed class WatchSession(
         }
 
         WatchBatch batch = message.Batch!;
-        if (batch.IsHistory || batch.IsProgress)
+        if (batch.IsCatchingUp || batch.IsProgress)
         {
             await SendAsync(id, batch.StoreRevision, batch.Events, 0, batch.Events.Count, writing);
             return;

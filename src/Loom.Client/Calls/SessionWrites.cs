@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
-using Loom.Client.Translation;
 using Loom.Store.Model;
 
 namespace Loom.Client.Calls;
@@ -26,9 +25,6 @@ internal sealed class SessionWrites(CallRunner runner)
     private const int MaxNumbers = 8;
 
     private readonly SequenceWindow window = new();
-
-    // Requests may overtake each other on their way. So a write waits until the earlier ones of its keys have ended.
-    private readonly KeyOrder order = new();
     private readonly SemaphoreSlim opening = new(1, 1);
     private Session? current;
     private int count;
@@ -47,15 +43,9 @@ internal sealed class SessionWrites(CallRunner runner)
                 );
             }
 
-            using KeyOrder.Turn turn = order.Join(ClientTranslation.WrittenBy(write), write.Adds);
             if (call.History.Seen.WatchesBegun is { IsCompleted: false } watches)
             {
                 await call.WaitAsync(watches).ConfigureAwait(false);
-            }
-
-            if (!turn.Earlier.IsCompleted)
-            {
-                await call.WaitAsync(turn.Earlier).ConfigureAwait(false);
             }
 
             return await SettleAsync(call, write, caller).ConfigureAwait(false);

@@ -22,7 +22,7 @@ internal static class ClientTranslation
         {
             Key = Bytes(put.Key),
             Value = Bytes(put.Value),
-            Lease = put.Lease,
+            Lease = put.Lease.Number,
             PrevKv = put.IncludePrevious,
             IgnoreValue = put.KeepValue,
             IgnoreLease = put.KeepLease,
@@ -68,36 +68,13 @@ internal static class ClientTranslation
             },
         };
 
-    /// <summary>The keys and ranges that a write may put or delete, in any branch.</summary>
-    public static List<KeyRange> WrittenBy(StoreWrite write)
-    {
-        List<KeyRange> written = new(1);
-        Add(write.Put, write.Delete, write.Txn);
-        return written;
-
-        void Add(Wire.PutRequest? put, Wire.DeleteRangeRequest? delete, Wire.TxnRequest? txn)
-        {
-            if (txn is not null)
-            {
-                foreach (Wire.RequestOp one in txn.Success.Concat(txn.Failure))
-                {
-                    Add(one.RequestPut, one.RequestDeleteRange, one.RequestTxn);
-                }
-            }
-            else if ((put?.Key ?? delete?.Key) is { } key)
-            {
-                written.Add(new KeyRange(key.Memory, delete?.RangeEnd.Memory ?? default));
-            }
-        }
-    }
-
     public static TransactionResult Result(Wire.TxnResponse response, Revision revision, bool deduplicated = false) =>
         new()
         {
             Revision = revision,
             Succeeded = response.Succeeded,
             Results = [.. response.Responses.Select(result => Result(result, revision))],
-            Deduplicated = deduplicated,
+            WasConfirmedByRetry = deduplicated,
         };
 
     public static RangeResult Result(Wire.RangeResponse response, Revision revision) =>
@@ -114,7 +91,7 @@ internal static class ClientTranslation
         {
             Revision = revision,
             Previous = response.PrevKv is null ? null : Pair(response.PrevKv),
-            Deduplicated = deduplicated,
+            WasConfirmedByRetry = deduplicated,
         };
 
     public static DeleteResult Result(
@@ -127,14 +104,14 @@ internal static class ClientTranslation
             Revision = revision,
             DeletedCount = response.Deleted,
             Previous = Pairs(response.PrevKvs),
-            Deduplicated = deduplicated,
+            WasConfirmedByRetry = deduplicated,
         };
 
     public static WatchBatch Batch(WatchNews news) =>
         new(new Revision(news.Revision), [.. news.Events.Select(Event)])
         {
             StoreRevision = new Revision(news.CurrentRevision),
-            IsHistory = news.History,
+            IsCatchingUp = news.History,
         };
 
     private static WatchEvent Event(Wire.Event change) =>
@@ -232,7 +209,7 @@ internal static class ClientTranslation
             new Revision(pair.CreateRevision),
             new Revision(pair.ModRevision),
             pair.Version,
-            pair.Lease
+            new LeaseId(pair.Lease)
         );
 
     private static ByteString Bytes(ReadOnlyMemory<byte> bytes) =>

@@ -4,7 +4,7 @@ namespace Loom;
 public sealed class LeaderServiceOptions
 {
     /// <summary>
-    /// How long a leader that cannot be heard stays one, as <see cref="LoomLockOptions.TimeToLive"/>.
+    /// How long a leader that has died or is cut off stays the leader. Another process takes over about a tenth later.
     /// Default 15 s. A leader that is stopped in order hands over at once.
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = new LoomLockOptions().TimeToLive;

@@ -46,7 +46,7 @@ public sealed class LoomBuilder
     /// <summary>
     /// Adds work that one process of the fleet does at a time: the one that leads the election of this name, in the
     /// same line as <c>etcdctl elect NAME</c>. It begins when the host has started and this process is elected;
-    /// a process that dies is followed by another one after <see cref="LeaderServiceOptions.TimeToLive"/>, one that
+    /// a process that dies is followed by another one after <see cref="LeaderServiceOptions.TimeToLive"/> and a tenth more, one that
     /// stops in order at once. Several services may be added, each under a name of its own.
     /// </summary>
     /// <param name="name">The election's name, the same in every process; no other one may begin with it and a
@@ -77,7 +77,8 @@ public sealed class LoomBuilder
     }
 
     /// <summary>
-    /// Lets a host's configuration have the keys under a prefix: <c>config/Logging/Level</c> is <c>Logging:Level</c>.
+    /// Adds the keys under a prefix to the host's configuration, and keeps it up to date. With the prefix <c>config/</c>,
+    /// the key <c>config/Logging/Level</c> becomes the setting <c>Logging:Level</c>.
     /// They are there from the moment at which the store is open, which is before hosted services start and after the
     /// host was built: what is read while it is built comes from its other sources. A member that has no data yet gets
     /// them later (<see cref="LoomConfigurationOptions.WaitForFirstLoad"/>). See <see cref="LoomConfigurationOptions"/> for

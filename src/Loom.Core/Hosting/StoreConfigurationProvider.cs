@@ -144,7 +144,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     {
         try
         {
-            history = known.History();
+            history = known.History;
             return known is ILoomLocalStore local
                 ? local.Range(range)
                 : await known.RangeAsync(range, ReadConsistency.Local).ConfigureAwait(false);

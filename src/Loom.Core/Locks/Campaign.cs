@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Store.Diagnostics;
+using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -24,6 +25,15 @@ internal sealed class Campaign
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentException.ThrowIfNullOrEmpty(name);
+        if ((name + "/").StartsWith(Backlog.Prefix, StringComparison.Ordinal))
+        {
+            // A fence on such a key may use the reserve of the quota.
+            throw new ArgumentException(
+                $"The keys under '{Backlog.Prefix}' are reserved for Loom's own packages. Give the lock or election another name.",
+                nameof(name)
+            );
+        }
+
         this.store = store;
         this.options = options?.Copy() ?? new LoomLockOptions();
         this.options.Check();

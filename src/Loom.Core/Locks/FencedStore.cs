@@ -4,10 +4,9 @@ using Loom.Store.Model;
 namespace Loom;
 
 /// <summary>
-/// Writes under a fence: each one carries the condition that its holder's claim stands into the log, where every
-/// replica checks it in the same step in which it applies the write. A holder that was paused, cut off or believed
-/// dead, and goes on after another one has taken over, cannot write, whatever it knows. Safe from any thread; as
-/// durable and visible as writes of <see cref="ILoomStore"/>.
+/// Writes that succeed only while a lock is held. A process that was paused or cut off may have lost its lock without
+/// knowing it. So each write carries the condition that the holder's key still exists, and the cluster checks that in the
+/// step in which it applies the write. Get one from <see cref="LockHandle.Fenced"/>. It is safe from any thread.
 /// </summary>
 /// <remarks>
 /// A refused write throws <see cref="FenceLostException"/> (not applied). A transaction whose own conditions do not
@@ -41,50 +40,43 @@ public sealed class FencedStore : ILoomKeys
         fence = new Fence(token);
     }
 
-    /// <summary>What each write shows.</summary>
+    /// <summary>The token that each write is checked against.</summary>
     public FencingToken Token => fence.Token;
 
-    /// <summary>The store behind the fence, for the reads and leases of typed writes.</summary>
-    internal ILoomStore Unfenced => store;
-
-    /// <summary>False: the next write checks the epoch first, and so is not sent at once.</summary>
-    internal bool IsChecked => history is not null;
+    ILoomStore ILoomKeys.Unfenced => store;
 
     /// <summary>The prefix of the lock's claims. Empty: it is not known, or the fence belongs to no lock.</summary>
     internal ReadOnlyMemory<byte> Queue { get; init; }
 
-    /// <summary>Puts a value; returns its revision.</summary>
-    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
-    public async ValueTask<Revision> PutAsync(
+    /// <inheritdoc/>
+    /// <exception cref="FenceLostException">The lock is lost. Nothing was applied.</exception>
+    public async Task<Revision> PutAsync(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,
-        long lease = 0,
+        LeaseId lease = default,
         CancellationToken cancellationToken = default
     ) =>
         (
             await PutAsync(new PutOperation(key, value) { Lease = lease }, cancellationToken).ConfigureAwait(false)
         ).Revision;
 
-    /// <summary>Put with every option.</summary>
-    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
-    public async ValueTask<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)
+    /// <inheritdoc/>
+    /// <exception cref="FenceLostException">The lock is lost. Nothing was applied.</exception>
+    public async Task<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(put);
         TransactionResult result = await WriteAsync(put, cancellationToken).ConfigureAwait(false);
         return result.Results is [PutResult response]
             ? response
-            : new PutResult { Revision = result.Revision, Deduplicated = true };
+            : new PutResult { Revision = result.Revision, WasConfirmedByRetry = true };
     }
 
     /// <summary>
-    /// Deletes a key or range. Of a repeated one (<see cref="DeleteResult.Deduplicated"/>) the count is not known and
+    /// Deletes a key or range. Of a repeated one (<see cref="DeleteResult.WasConfirmedByRetry"/>) the count is not known and
     /// 0.
     /// </summary>
-    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
-    public async ValueTask<DeleteResult> DeleteAsync(
-        DeleteOperation delete,
-        CancellationToken cancellationToken = default
-    )
+    /// <exception cref="FenceLostException">The lock is lost. Nothing was applied.</exception>
+    public async Task<DeleteResult> DeleteAsync(DeleteOperation delete, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(delete);
         TransactionResult result = await WriteAsync(delete, cancellationToken).ConfigureAwait(false);
@@ -94,21 +86,21 @@ public sealed class FencedStore : ILoomKeys
             {
                 Revision = result.Revision,
                 DeletedCount = 0,
-                Deduplicated = true,
+                WasConfirmedByRetry = true,
             };
     }
 
-    /// <summary>Deletes a key or range.</summary>
-    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
-    public ValueTask<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+    /// <inheritdoc/>
+    /// <exception cref="FenceLostException">The lock is lost. Nothing was applied.</exception>
+    public Task<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default) =>
         DeleteAsync(new DeleteOperation(range), cancellationToken);
 
     /// <summary>
     /// Runs a transaction under the fence. One that only reads takes no log entry, and reads the fence with the given
     /// consistency (default Linearizable).
     /// </summary>
-    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
-    public async ValueTask<TransactionResult> TransactAsync(
+    /// <exception cref="FenceLostException">The lock is lost. Nothing was applied.</exception>
+    public async Task<TransactionResult> TransactAsync(
         Transaction transaction,
         ReadConsistency? readOnlyConsistency = null,
         CancellationToken cancellationToken = default
@@ -116,6 +108,11 @@ public sealed class FencedStore : ILoomKeys
     {
         ArgumentNullException.ThrowIfNull(transaction);
         RequireOutsideQueue(new NestedOperation(transaction));
+        if (!transaction.IsReadOnly)
+        {
+            ThrowIfInTransaction();
+        }
+
         Transaction fenced = fence.Around(transaction) with
         {
             History = transaction.History,
@@ -123,7 +120,7 @@ public sealed class FencedStore : ILoomKeys
         };
         TransactionResult result = await SendAsync(fenced, readOnlyConsistency, cancellationToken)
             .ConfigureAwait(false);
-        if (result is { Succeeded: false, Deduplicated: true })
+        if (result is { Succeeded: false, WasConfirmedByRetry: true })
         {
             return await SettleAsync(transaction, result, cancellationToken).ConfigureAwait(false);
         }
@@ -148,6 +145,7 @@ public sealed class FencedStore : ILoomKeys
     private async ValueTask<TransactionResult> WriteAsync(Operation operation, CancellationToken cancellationToken)
     {
         RequireOutsideQueue(operation);
+        ThrowIfInTransaction();
         TransactionResult result = await SendAsync(
                 new Transaction([fence.Stands], [operation], []),
                 null,
@@ -215,7 +213,7 @@ public sealed class FencedStore : ILoomKeys
     /// <summary>A member without a state does not know its epoch yet, so a barrier comes first.</summary>
     private async ValueTask<StoreHistory> RequireEpochAsync(CancellationToken cancellationToken)
     {
-        StoreHistory now = store.History();
+        StoreHistory now = store.History;
         await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
         long epoch = (await store.GetInfoAsync(cancellationToken).ConfigureAwait(false)).Epoch;
         return epoch == fence.Token.Epoch ? now : throw FenceErrors.OtherEpoch(fence.Token, epoch);
@@ -240,6 +238,9 @@ public sealed class FencedStore : ILoomKeys
             throw new ArgumentException(FenceErrors.InQueue(key) + " Nothing was applied. Choose another key.");
         }
     }
+
+    /// <summary>The store checks this too, but the first write checks the epoch before, and may come too late for that.</summary>
+    private void ThrowIfInTransaction() => TransactionReads.ThrowIfInside(store);
 
     private FenceLostException Lost()
     {

@@ -52,10 +52,10 @@ public sealed class LockHandle : IAsyncDisposable
     /// <summary>The fencing token: greater than that of every earlier holder of the name.</summary>
     public FencingToken FencingToken { get; }
 
-    /// <summary>The lease under the claim: a key that is put with it goes when the hold does.</summary>
-    public long Lease => lease.Id;
+    /// <summary>The lease that keeps the lock. A key that you put with it is deleted when the lock is released or lost.</summary>
+    public LeaseId Lease => new LeaseId(lease.Id);
 
-    /// <summary>Writes that are refused once the hold is lost. Reads need no fence: use the store.</summary>
+    /// <summary>The store for writes that must happen only under this lock. They throw <see cref="FenceLostException"/> once it is lost.</summary>
     public FencedStore Fenced { get; }
 
     /// <summary>
@@ -66,7 +66,7 @@ public sealed class LockHandle : IAsyncDisposable
     /// </summary>
     public CancellationToken LostToken => lease.Lost;
 
-    /// <summary>Whether the hold is believed to stand, by this process's clock as well.</summary>
+    /// <summary>Whether the lock is still held, as far as this process knows. Only a fenced write can be sure.</summary>
     public bool IsHeld => lease.Lives;
 
     /// <summary>The revision at which the claim was seen to come first.</summary>
@@ -75,17 +75,15 @@ public sealed class LockHandle : IAsyncDisposable
     /// <summary>Tells how old the last confirmed renewal is.</summary>
     internal RenewedLease RenewedLease => lease;
 
-    /// <summary>Why it was lost; null: it was not, or was disposed of.</summary>
+    /// <summary>Why the lock was lost, as a sentence for a log. It is null while the lock is held, and after a normal release.</summary>
     public string? LostReason => lease.Reason;
 
     /// <summary>
-    /// Puts another value into the claim's key, which all may read: where the leader is to be found, say.
+    /// Replaces the value that this holder publishes, such as the address of an elected leader. etcd calls this Proclaim.
     /// </summary>
-    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
-    public ValueTask<Revision> SetValueAsync(
-        ReadOnlyMemory<byte> value,
-        CancellationToken cancellationToken = default
-    ) => Fenced.PutAsync(claim.Key, value, claim.Lease, cancellationToken);
+    /// <exception cref="FenceLostException">The lock is lost. Nothing was applied.</exception>
+    public Task<Revision> SetValueAsync(ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
+        Fenced.PutAsync(claim.Key, value, new LeaseId(claim.Lease), cancellationToken);
 
     /// <summary>
     /// Releases the lock: its key is deleted, and the next waiter gets the lock at once. Cancels <see cref="LostToken"/>

@@ -68,7 +68,7 @@ internal sealed class LockQueue
         ReadOnlyMemory<byte> key = KeyOf(lease);
         Transaction enter = new(
             [Missing(key)],
-            [new PutOperation(key, value) { Lease = lease }],
+            [new PutOperation(key, value) { Lease = new LeaseId(lease) }],
             [new RangeOperation(new RangeQuery(KeyRange.Single(key)))]
         );
         for (int lost = 0; ; lost++)
@@ -113,7 +113,11 @@ internal sealed class LockQueue
     )
     {
         ArgumentNullException.ThrowIfNull(claim);
-        return await GuardedAsync(claim, new PutOperation(claim.Key, value) { Lease = claim.Lease }, cancellationToken)
+        return await GuardedAsync(
+                claim,
+                new PutOperation(claim.Key, value) { Lease = new LeaseId(claim.Lease) },
+                cancellationToken
+            )
             .ConfigureAwait(false);
     }
 
@@ -149,7 +153,7 @@ internal sealed class LockQueue
             // The claim of a longer name ends in the same way.
             return
                 await FirstAsync(ReadConsistency.Local).ConfigureAwait(false) is { KeyValue: var first }
-                && !first.Key.Span.EndsWith(SuffixOf(first.Lease).Span)
+                && !first.Key.Span.EndsWith(SuffixOf(first.Lease.Number).Span)
                 ? first
                 : null;
         }
@@ -172,7 +176,7 @@ internal sealed class LockQueue
         ElectionLeader? last = null;
         while (true)
         {
-            StoreHistory history = store.History();
+            StoreHistory history = store.History;
             RangeResult range = await store
                 .RangeAsync(First, ReadConsistency.Linearizable, cancellationToken)
                 .ConfigureAwait(false);

@@ -26,16 +26,17 @@ public sealed class LoomElection
     /// changes it). Cancelling leaves no candidate behind. Dispose of the hold to resign.
     /// </summary>
     /// <exception cref="LoomException">NoQuorum and the like, after tries for about two seconds; LockWaitAborted.</exception>
-    public async ValueTask<LockHandle> CampaignAsync(
+    public async Task<LockHandle> CampaignAsync(
         ReadOnlyMemory<byte> value,
         CancellationToken cancellationToken = default
     ) => (await candidacy.RunAsync(value, CancellationToken.None, cancellationToken).ConfigureAwait(false))!;
 
-    /// <summary>The leader and its value; null: there is no leader. Default consistency: linearizable.</summary>
-    public ValueTask<ElectionLeader?> GetLeaderAsync(
+    /// <summary>Reads who leads, and the value that it has published. The read is linearizable by default.</summary>
+    /// <returns>The leader, or null if no candidate is running.</returns>
+    public Task<ElectionLeader?> GetLeaderAsync(
         ReadConsistency? consistency = null,
         CancellationToken cancellationToken = default
-    ) => candidacy.Line.FirstAsync(consistency, cancellationToken);
+    ) => candidacy.Line.FirstAsync(consistency, cancellationToken).AsTask();
 
     /// <summary>
     /// The leader and its value, now and after each change. Nothing is sent while there is no leader.

@@ -39,18 +39,23 @@ public sealed class LoomLock
     /// again, three times in all.
     /// </summary>
     /// <exception cref="LoomException">NoQuorum and the like, after tries for about two seconds; LockWaitAborted.</exception>
-    public async ValueTask<LockHandle> AcquireAsync(CancellationToken cancellationToken = default) =>
+    public async Task<LockHandle> AcquireAsync(CancellationToken cancellationToken = default) =>
         (await candidacy.RunAsync(default, CancellationToken.None, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>
-    /// As <see cref="AcquireAsync"/>, but waits for others no longer than <paramref name="timeout"/> (zero: not at
-    /// all); null: another process held the lock all that time.
+    /// Waits for the lock no longer than <paramref name="timeout"/>. With a timeout of zero, it takes the lock only if it is free.
     /// </summary>
+    /// <returns>The handle, or null if others held the lock for the whole timeout.</returns>
     /// <exception cref="InvalidOperationException">A key that is no claim blocks the lock. The message names it.</exception>
-    public async ValueTask<LockHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
+    public async Task<LockHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
-        using CancellationTokenSource ends = new(timeout);
+        if (timeout != Timeout.InfiniteTimeSpan)
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
+        }
+
+        // A timer takes at most 49 days, and a caller that passes more means for ever.
+        using CancellationTokenSource ends = new(timeout > TimeSpan.FromDays(49) ? Timeout.InfiniteTimeSpan : timeout);
         return await candidacy.RunAsync(default, ends.Token, cancellationToken).ConfigureAwait(false);
     }
 }

@@ -7,10 +7,10 @@ namespace Loom;
 public sealed class LoomLockOptions
 {
     /// <summary>
-    /// How long a holder that cannot be heard keeps its place: the time to live of the lease under its claim, renewed
-    /// three times as often. Default 15 s; whole seconds, at least one and a half election timeouts (2 s).
-    /// Longer rides out longer interruptions, shorter lets another one take over sooner. Whatever it is, a holder that
-    /// could renew nothing for 30 days takes its hold for lost.
+    /// How long a holder that has died or is cut off keeps the lock. The next waiter gets it about a tenth later. A healthy
+    /// holder renews three times in this time, so it may hold the lock for as long as it likes. A longer time rides out
+    /// longer interruptions, and a shorter one lets others take over sooner. The default is 15 s. It is rounded up to whole
+    /// seconds and to 2 s, which is one and a half election timeouts. A holder that cannot renew for 30 days gives up in any case.
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(15);
 

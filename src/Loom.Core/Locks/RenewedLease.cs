@@ -205,7 +205,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         {
             try
             {
-                await store.Leases.RevokeAsync(Id, limit.Token).ConfigureAwait(false);
+                await store.Leases.RevokeAsync(new LeaseId(Id), limit.Token).ConfigureAwait(false);
                 return IsRevoked = true;
             }
             catch (LoomException exception)
@@ -229,10 +229,12 @@ internal sealed class RenewedLease : IAsyncDisposable
     private async ValueTask<TimeSpan> GrantAsync(TimeSpan timeToLive, CancellationToken cancellationToken)
     {
         brake?.StopAfter(TimeSpan.Zero);
-        History = store.History();
+        History = store.History;
         try
         {
-            return (await store.Leases.GrantAsync(timeToLive, Id, cancellationToken).ConfigureAwait(false)).TimeToLive;
+            return (
+                await store.Leases.GrantAsync(timeToLive, new LeaseId(Id), cancellationToken).ConfigureAwait(false)
+            ).TimeToLive;
         }
         catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseExists)
         {
@@ -318,7 +320,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     private async Task<bool> KeepAliveAsync(CancellationToken stopped)
     {
         long sent = time.GetTimestamp();
-        LeaseRenewal renewal = await store.Leases.KeepAliveAsync(Id, stopped).ConfigureAwait(false);
+        LeaseRenewal renewal = await store.Leases.KeepAliveAsync(new LeaseId(Id), stopped).ConfigureAwait(false);
         if (renewal.Exists)
         {
             Confirm(sent, renewal.TimeToLive);

@@ -5,17 +5,11 @@ namespace Loom.Administration;
 /// </summary>
 public sealed record AuthToken
 {
-    internal AuthToken(Revision revision, string text)
-    {
-        Revision = revision;
-        Text = text;
-    }
-
     /// <summary>The revision of the store at the time of the call.</summary>
-    public Revision Revision { get; }
+    public required Revision Revision { get; init; }
 
     /// <summary>The token itself, for <see cref="LoomIdentity.FromToken"/>. Keep it as secret as a password.</summary>
-    public string Text { get; }
+    public required string Text { get; init; }
 
     /// <summary>Describes the login without <see cref="Text"/>, so that the token cannot get into a log.</summary>
     public override string ToString() => $"AuthToken {{ Revision = {Revision} }}";

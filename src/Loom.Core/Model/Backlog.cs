@@ -27,7 +27,8 @@ internal static class Backlog
     /// A condition that holds while the key is absent, and that marks its transaction as new work. It is spelt "version
     /// less than 1", which tells it from the usual check that a key is missing.
     /// </summary>
-    public static Compare IsNewWork(byte[] key) => Conditions.Version(key) < 1;
+    public static Compare IsNewWork(byte[] key) =>
+        new(KeyRange.Single(key), CompareTarget.Version, CompareOperator.Less, 1);
 
     /// <summary>
     /// Returns the bytes of the quota that a transaction must leave free. A worker may use all of the quota, even to add

@@ -2,20 +2,42 @@ using Loom.Store.Model;
 
 namespace Loom.LowLevel;
 
-/// <summary>One condition of a transaction; over a range it must hold for all keys in it.</summary>
-/// <param name="Range">The key or keys.</param>
-/// <param name="Target">What is compared.</param>
-/// <param name="Operator">How.</param>
-/// <param name="Number">Operand of Version, Create, Mod, Lease.</param>
-/// <param name="Value">Operand of Value.</param>
-public sealed record Compare(
-    KeyRange Range,
-    CompareTarget Target,
-    CompareOperator Operator,
-    long Number = 0,
-    ReadOnlyMemory<byte> Value = default
-)
+/// <summary>
+/// One condition of a <see cref="Transaction"/>. <see cref="Conditions"/> has the short way to write one.
+/// </summary>
+public sealed record Compare
 {
+    /// <summary>Creates a condition on a number, or on a value.</summary>
+    public Compare(
+        KeyRange range,
+        CompareTarget target,
+        CompareOperator @operator,
+        long number = 0,
+        ReadOnlyMemory<byte> value = default
+    )
+    {
+        Range = range;
+        Target = target;
+        Operator = @operator;
+        Number = number;
+        Value = value;
+    }
+
+    /// <summary>The key, or a range for all of whose keys the condition must hold.</summary>
+    public KeyRange Range { get; init; }
+
+    /// <summary>Which property of the key is compared.</summary>
+    public CompareTarget Target { get; init; }
+
+    /// <summary>How the property is compared with the operand.</summary>
+    public CompareOperator Operator { get; init; }
+
+    /// <summary>The operand for a version, a revision or a lease.</summary>
+    public long Number { get; init; }
+
+    /// <summary>The operand for a value.</summary>
+    public ReadOnlyMemory<byte> Value { get; init; }
+
     /// <summary>The same condition: the bytes of range and operand count, not where they are.</summary>
     public bool Equals(Compare? other) =>
         other is not null

@@ -1,7 +1,7 @@
 namespace Loom.LowLevel;
 
 /// <summary>
-/// Refuses the whole transaction with <see cref="LoomErrorCode.Conflict"/> if its branch is taken. Nothing is applied
-/// then. In the failure branch of a nested transaction, it makes that transaction's conditions required.
+/// Aborts the whole transaction with <see cref="LoomErrorCode.Conflict"/> if the store reaches this operation, so that
+/// nothing is applied. Put it into the failure branch of a nested transaction to abort unless its conditions hold.
 /// </summary>
 public sealed record ConflictOperation : Operation;

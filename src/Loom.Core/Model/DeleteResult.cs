@@ -1,20 +1,20 @@
 namespace Loom;
 
-/// <summary>Result of a delete.</summary>
+/// <summary>What a delete has removed.</summary>
 public sealed record DeleteResult : OperationResult
 {
-    /// <summary>Revision inside the transaction after this operation.</summary>
+    /// <summary>The revision of the store after the delete.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>Number of keys deleted.</summary>
+    /// <summary>The number of keys that were deleted.</summary>
     public required long DeletedCount { get; init; }
 
-    /// <summary>The previous pairs if asked for.</summary>
+    /// <summary>The deleted keys with their values, if <see cref="DeleteOperation.IncludePrevious"/> was set.</summary>
     public IReadOnlyList<KeyValue> Previous { get; init; } = [];
 
     /// <summary>
-    /// This response settles a retry: revision and count are those of the first application, the
-    /// previous pairs are not known any more.
+    /// Whether the first response was lost, and Loom has learnt the outcome by a retry. The write was applied once, but
+    /// <see cref="Previous"/> is empty then.
     /// </summary>
-    public bool Deduplicated { get; init; }
+    public bool WasConfirmedByRetry { get; init; }
 }

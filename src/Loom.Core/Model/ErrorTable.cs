@@ -202,7 +202,7 @@ internal static class ErrorTable
         ),
         new(
             LoomErrorCode.FeatureNotSupported,
-            "older member",
+            "feature not supported",
             "The request needs a higher feature level than the cluster has, or the server is too old for it.",
             "Upgrade all members. Then raise the level that the message names: loom config set feature-level LEVEL. Send the request again."
         ),
@@ -288,7 +288,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.Overflow,
             "overflow",
-            "The sum of a counter and the amount does not fit into 64 bits. `AddAsync` throws it as an `OverflowException`.",
+            "The sum of a counter and the amount does not fit into 64 bits. `IncrementAsync` throws it as an `OverflowException`.",
             "Add less, or put a smaller number first."
         ),
         new(

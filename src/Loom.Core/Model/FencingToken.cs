@@ -4,10 +4,9 @@ using System.Text;
 namespace Loom;
 
 /// <summary>
-/// What the holder of a lock shows with each write, so that a former holder cannot write any more: the key of its claim
-/// and the revision that created it. Tokens of one name are ordered: a later holder's is greater, also over a restore
-/// from a backup, which begins a new epoch (but see the remarks); so another system (a file server, a device) may
-/// refuse what comes with a smaller one than it has seen.
+/// Proves which holder of a lock makes a write. Each later holder of the same lock has a greater token, also after a
+/// restore from a backup. Send it along to another system, such as a file server, so that it can refuse a write with a
+/// smaller token than it has seen.
 /// </summary>
 /// <remarks>
 /// The epoch counts the restores that lie behind a state. Two clusters that are restored from <em>one</em> backup, one
@@ -15,11 +14,25 @@ namespace Loom;
 /// restore a larger <c>--bump-revision</c> (<c>LoomBackup</c>), more than the first cluster has written, and
 /// tokens grow on.
 /// </remarks>
-/// <param name="Epoch">The epoch of the state (<see cref="StoreInfo.Epoch"/>).</param>
-/// <param name="Revision">The claim's create revision.</param>
-/// <param name="Key">The claim's key.</param>
-public sealed record FencingToken(long Epoch, Revision Revision, ReadOnlyMemory<byte> Key) : IComparable<FencingToken>
+public sealed record FencingToken : IComparable<FencingToken>
 {
+    /// <summary>Creates a token from its parts, for example in a process to which the holder has sent them.</summary>
+    public FencingToken(long epoch, Revision revision, ReadOnlyMemory<byte> key)
+    {
+        Epoch = epoch;
+        Revision = revision;
+        Key = key;
+    }
+
+    /// <summary>The number of restores that the cluster has been through (<see cref="StoreInfo.Epoch"/>).</summary>
+    public long Epoch { get; init; }
+
+    /// <summary>The revision at which the holder's key was created.</summary>
+    public Revision Revision { get; init; }
+
+    /// <summary>The holder's key. A fenced write requires that this key still exists.</summary>
+    public ReadOnlyMemory<byte> Key { get; init; }
+
     /// <inheritdoc/>
     public int CompareTo(FencingToken? other) =>
         other is null ? 1

@@ -3,13 +3,40 @@ using Loom.Store.Model;
 namespace Loom;
 
 /// <summary>
-/// A range of keys in etcd's encoding: <paramref name="End"/> empty = the one key <paramref name="Start"/>; End = one
-/// zero byte = all keys ≥ Start; else [Start, End).
+/// One key, or all keys from a start up to an end, in the order of their bytes. Make one with
+/// <see cref="Prefix(string)"/>, <see cref="Single(string)"/> or <c>new KeyRange("a", "c")</c>.
 /// </summary>
-/// <param name="Start">First key; must not be empty.</param>
-/// <param name="End">See above. An End ≤ Start is an empty range, not an error.</param>
-public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)
+public readonly record struct KeyRange
 {
+    /// <summary>Creates a range in etcd's encoding, which <see cref="End"/> describes.</summary>
+    public KeyRange(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
+    {
+        Start = start;
+        End = end;
+    }
+
+    /// <summary>Creates the range of all keys from <paramref name="start"/> up to, but not including, <paramref name="end"/>.</summary>
+    /// <param name="start">The first key. An empty text stands for the beginning of the store.</param>
+    /// <param name="end">The key at which the range ends. So <c>new KeyRange("a", "c")</c> has "a" and "bz", and not "c".</param>
+    /// <exception cref="ArgumentException">The end is empty. For a range without an end, call <see cref="From(string)"/>.</exception>
+    public KeyRange(string start, string end)
+    {
+        ArgumentNullException.ThrowIfNull(start);
+        ArgumentException.ThrowIfNullOrEmpty(end);
+        Start = start.Length == 0 ? Zero : Bytes.Strict.GetBytes(start);
+        End = Bytes.Strict.GetBytes(end);
+    }
+
+    /// <summary>The first key of the range. It must not be empty.</summary>
+    public ReadOnlyMemory<byte> Start { get; init; }
+
+    /// <summary>
+    /// The key at which the range ends, itself not included. As in etcd, an empty end stands for the one key
+    /// <see cref="Start"/>, and a single zero byte for no end at all. Any other end that is not after the start gives
+    /// an empty range.
+    /// </summary>
+    public ReadOnlyMemory<byte> End { get; init; }
+
     private static readonly byte[] Zero = [0];
 
     /// <summary>All keys.</summary>
@@ -21,10 +48,10 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     /// <summary>One key, in UTF-8.</summary>
     public static KeyRange Single(string key) => Single(Bytes.Strict.GetBytes(key));
 
-    /// <summary>All keys ≥ <paramref name="start"/> in UTF-8.</summary>
+    /// <summary>All keys from <paramref name="start"/> on, itself included.</summary>
     public static KeyRange From(string start) => From(Bytes.Strict.GetBytes(start));
 
-    /// <summary>All keys ≥ <paramref name="start"/>.</summary>
+    /// <summary>All keys from <paramref name="start"/> on, itself included.</summary>
     public static KeyRange From(ReadOnlyMemory<byte> start) => new(start, Zero);
 
     /// <summary>All keys that begin with <paramref name="prefix"/>; an empty prefix is all keys.</summary>
@@ -49,7 +76,7 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     }
 
     /// <summary>All keys that begin with <paramref name="prefix"/> in UTF-8.</summary>
-    public static KeyRange Prefix(string prefix) => Prefix(System.Text.Encoding.UTF8.GetBytes(prefix));
+    public static KeyRange Prefix(string prefix) => Prefix(Bytes.Strict.GetBytes(prefix));
 
     /// <summary>True when the range is one key.</summary>
     public bool IsSingle => End.IsEmpty;

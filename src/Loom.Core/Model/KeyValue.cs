@@ -1,23 +1,50 @@
+using System.Diagnostics.CodeAnalysis;
 using Loom.Store.Model;
 
 namespace Loom;
 
-/// <summary>One version of a key (etcd's mvccpb.KeyValue).</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Value">The value. Do not change it: it may be shared.</param>
-/// <param name="CreateRevision">Revision at which the key was created (since its last deletion).</param>
-/// <param name="ModRevision">Revision of this version.</param>
-/// <param name="Version">1 at creation, plus one per put.</param>
-/// <param name="Lease">Lease id, 0 = none.</param>
-public sealed record KeyValue(
-    ReadOnlyMemory<byte> Key,
-    ReadOnlyMemory<byte> Value,
-    Revision CreateRevision,
-    Revision ModRevision,
-    long Version,
-    long Lease
-)
+/// <summary>A key with its value as bytes, and the revisions at which it was written.</summary>
+public sealed record KeyValue : ILoomResult
 {
+    /// <summary>Creates an instance for an object initializer or a deserializer.</summary>
+    public KeyValue() { }
+
+    [SetsRequiredMembers]
+    internal KeyValue(
+        ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte> value,
+        Revision createRevision,
+        Revision modRevision,
+        long version,
+        LeaseId lease
+    )
+    {
+        Key = key;
+        Value = value;
+        CreateRevision = createRevision;
+        ModRevision = modRevision;
+        Version = version;
+        Lease = lease;
+    }
+
+    /// <summary>The key.</summary>
+    public required ReadOnlyMemory<byte> Key { get; init; }
+
+    /// <summary>The value. Do not change its bytes, because other readers may share them.</summary>
+    public required ReadOnlyMemory<byte> Value { get; init; }
+
+    /// <summary>The revision at which the key was created. A key that is deleted and put again has a new one.</summary>
+    public required Revision CreateRevision { get; init; }
+
+    /// <summary>The revision at which the key was last written.</summary>
+    public required Revision ModRevision { get; init; }
+
+    /// <summary>How often the key was put since it was created, so 1 for a new key.</summary>
+    public required long Version { get; init; }
+
+    /// <summary>The lease whose end deletes the key, or <see cref="LeaseId.None"/>.</summary>
+    public required LeaseId Lease { get; init; }
+
     /// <summary>The same version of the same key: the bytes count, not where they are.</summary>
     public bool Equals(KeyValue? other) =>
         other is not null

@@ -1,11 +1,30 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Loom;
 
-/// <summary>Result of a renewal.</summary>
-/// <param name="Revision">The current revision when it was applied: a renewal adds none.</param>
-/// <param name="Id">The lease's id.</param>
-/// <param name="TimeToLive">What it has from now on; zero: there is no such lease, or there is none any more.</param>
-public sealed record LeaseRenewal(Revision Revision, long Id, TimeSpan TimeToLive)
+/// <summary>The outcome of renewing a lease.</summary>
+public sealed record LeaseRenewal
 {
-    /// <summary>The lease lives.</summary>
+    /// <summary>Creates an instance for an object initializer or a deserializer.</summary>
+    public LeaseRenewal() { }
+
+    [SetsRequiredMembers]
+    internal LeaseRenewal(Revision revision, LeaseId id, TimeSpan timeToLive)
+    {
+        Revision = revision;
+        Id = id;
+        TimeToLive = timeToLive;
+    }
+
+    /// <summary>The revision of the store at the renewal. A renewal adds no revision.</summary>
+    public required Revision Revision { get; init; }
+
+    /// <summary>The lease.</summary>
+    public required LeaseId Id { get; init; }
+
+    /// <summary>The time that the lease has from now on, or zero if it does not exist.</summary>
+    public required TimeSpan TimeToLive { get; init; }
+
+    /// <summary>Whether the lease was renewed. If not, it had ended before, and its keys are gone.</summary>
     public bool Exists => TimeToLive > TimeSpan.Zero;
 }

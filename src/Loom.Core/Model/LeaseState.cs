@@ -1,15 +1,15 @@
 namespace Loom;
 
-/// <summary>A lease as it is.</summary>
+/// <summary>Whether a lease exists, how much time it has left, and which keys it has.</summary>
 public sealed record LeaseState
 {
     /// <summary>The current revision.</summary>
     public required Revision Revision { get; init; }
 
     /// <summary>The lease's id.</summary>
-    public required long Id { get; init; }
+    public required LeaseId Id { get; init; }
 
-    /// <summary>There is such a lease; else the rest says nothing.</summary>
+    /// <summary>Whether the lease exists. If not, its times are zero and it has no keys.</summary>
     public required bool Exists { get; init; }
 
     /// <summary>
@@ -18,7 +18,7 @@ public sealed record LeaseState
     /// </summary>
     public TimeSpan Remaining { get; init; }
 
-    /// <summary>What each renewal gives it.</summary>
+    /// <summary>The time that was granted, and that each renewal gives the lease again.</summary>
     public TimeSpan TimeToLive { get; init; }
 
     /// <summary>The keys that are deleted when it ends, in order, if they were asked for.</summary>

@@ -227,7 +227,7 @@ public enum LoomErrorCode
     /// <summary>The job is unknown or has ended, the signal has another value, or its wait is over. Nothing was applied.</summary>
     SignalRefused = 1096,
 
-    /// <summary>A sum does not fit into 64 bits. <c>AddAsync</c> throws <see cref="OverflowException"/> for it.</summary>
+    /// <summary>A sum does not fit into 64 bits. <c>IncrementAsync</c> throws <see cref="OverflowException"/> for it.</summary>
     Overflow = 1097,
 
     /// <summary>A step of <c>loom import</c> does not fit what the cluster holds. Nothing of that step was applied.</summary>

@@ -25,8 +25,9 @@ internal static class OperationChecks
         return key
             ?? (
                 put.KeepValue && !put.Value.IsEmpty ? ValueProvided
-                : put.KeepLease && put.Lease != 0 ? LeaseProvided
-                : put.Adds && (put.KeepValue || put.Lease != 0 || StoredNumber.Read(put.Value.Span) is null) ? NoAmount
+                : put.KeepLease && put.Lease != LeaseId.None ? LeaseProvided
+                : put.Adds && (put.KeepValue || put.Lease != LeaseId.None || StoredNumber.Read(put.Value.Span) is null)
+                    ? NoAmount
                 : null
             );
     }

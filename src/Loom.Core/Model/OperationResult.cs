@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Loom.Store.Model;
 
 namespace Loom.LowLevel;
 
@@ -7,4 +8,4 @@ namespace Loom.LowLevel;
 [JsonDerivedType(typeof(DeleteResult), "delete")]
 [JsonDerivedType(typeof(RangeResult), "range")]
 [JsonDerivedType(typeof(TransactionResult), "transaction")]
-public abstract record OperationResult;
+public abstract record OperationResult : ILoomResult;

@@ -2,21 +2,32 @@ using Loom.Store.Model;
 
 namespace Loom.LowLevel;
 
-/// <summary>Puts a value.</summary>
-/// <param name="Key">The key; not empty.</param>
-/// <param name="Value">The value.</param>
-public sealed record PutOperation(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value) : Operation
+/// <summary>Stores bytes under a key, by itself or as one operation of a <see cref="Transaction"/>.</summary>
+public sealed record PutOperation : Operation
 {
-    /// <summary>Lease to attach; 0: none (and detach).</summary>
-    public long Lease { get; init; }
+    /// <summary>Creates a put without a lease. Its result is a <see cref="PutResult"/>.</summary>
+    public PutOperation(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
+    {
+        Key = key;
+        Value = value;
+    }
 
-    /// <summary>Return the previous pair.</summary>
+    /// <summary>The key. It must not be empty.</summary>
+    public ReadOnlyMemory<byte> Key { get; init; }
+
+    /// <summary>The value.</summary>
+    public ReadOnlyMemory<byte> Value { get; init; }
+
+    /// <summary>The lease whose end deletes the key. By default the key has none, also if it had one before.</summary>
+    public LeaseId Lease { get; init; }
+
+    /// <summary>Whether the result should have the key as it was before (<see cref="PutResult.Previous"/>).</summary>
     public bool IncludePrevious { get; init; }
 
-    /// <summary>Keep the current value; the key must exist.</summary>
+    /// <summary>Whether to change only the lease, and keep the stored value. The key must exist.</summary>
     public bool KeepValue { get; init; }
 
-    /// <summary>Keep the current lease; the key must exist.</summary>
+    /// <summary>Whether to change only the value, and keep the key's lease. The key must exist.</summary>
     public bool KeepLease { get; init; }
 
     /// <summary>The value is a number that is added to the stored one (<see cref="StoredNumber"/>). The key keeps its lease.</summary>
@@ -34,5 +45,5 @@ public sealed record PutOperation(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
             == (other.Lease, other.IncludePrevious, other.KeepValue, other.KeepLease, other.Adds);
 
     /// <inheritdoc/>
-    public override int GetHashCode() => Bytes.Hash(Key, Bytes.Hash(Value, Lease));
+    public override int GetHashCode() => Bytes.Hash(Key, Bytes.Hash(Value, Lease.Number));
 }

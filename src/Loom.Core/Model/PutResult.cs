@@ -1,17 +1,17 @@
 namespace Loom.LowLevel;
 
-/// <summary>Result of a put.</summary>
+/// <summary>What a put has written.</summary>
 public sealed record PutResult : OperationResult
 {
-    /// <summary>Revision inside the transaction after this operation.</summary>
+    /// <summary>The revision of the put.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>The previous pair if asked for and there was one.</summary>
+    /// <summary>The key as it was before, if it existed and <see cref="PutOperation.IncludePrevious"/> was set.</summary>
     public KeyValue? Previous { get; init; }
 
     /// <summary>
-    /// This response settles a retry: the revision is that of the first application, the previous
-    /// pair is not known any more.
+    /// Whether the first response was lost, and Loom has learnt the outcome by a retry. The write was applied once, but
+    /// <see cref="Previous"/> is null then.
     /// </summary>
-    public bool Deduplicated { get; init; }
+    public bool WasConfirmedByRetry { get; init; }
 }

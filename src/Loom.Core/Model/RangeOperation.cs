@@ -1,5 +1,13 @@
 namespace Loom.LowLevel;
 
-/// <summary>Reads a range, seeing the writes of earlier operations of the same transaction.</summary>
-/// <param name="Query">The query.</param>
-public sealed record RangeOperation(RangeQuery Query) : Operation;
+/// <summary>
+/// Reads a range as one operation of a <see cref="Transaction"/>. It sees the writes of the operations before it.
+/// </summary>
+public sealed record RangeOperation : Operation
+{
+    /// <summary>Creates the operation. Its result is a <see cref="RangeResult"/>.</summary>
+    public RangeOperation(RangeQuery query) => Query = query;
+
+    /// <summary>What to read.</summary>
+    public RangeQuery Query { get; init; }
+}

@@ -1,37 +1,45 @@
 namespace Loom;
 
-/// <summary>A range query with every option of etcd's Range; semantics as in late etcd 3.5.</summary>
-/// <param name="Range">The keys.</param>
-public sealed record RangeQuery(KeyRange Range)
+/// <summary>
+/// Selects the keys that a range read returns, with all options of etcd's Range. A <see cref="KeyRange"/> converts to a
+/// query without options.
+/// </summary>
+public sealed record RangeQuery
 {
-    /// <summary>At most this many pairs; ≤ 0: no limit.</summary>
+    /// <summary>Creates a query for all keys of a range, in their order and at the newest revision.</summary>
+    public RangeQuery(KeyRange range) => Range = range;
+
+    /// <summary>The keys to read.</summary>
+    public KeyRange Range { get; init; }
+
+    /// <summary>The maximum number of keys to return. The default, 0, returns all.</summary>
     public long Limit { get; init; }
 
-    /// <summary>At this revision; ≤ 0: the newest.</summary>
+    /// <summary>An earlier revision at which to read the keys. By default the newest one is read.</summary>
     public Revision Revision { get; init; }
 
-    /// <summary>Order. Default: key order.</summary>
+    /// <summary>The direction of the sort. By default the keys come in ascending order.</summary>
     public SortOrder SortOrder { get; init; }
 
     /// <summary>What to sort by.</summary>
     public SortTarget SortTarget { get; init; }
 
-    /// <summary>Leave values empty.</summary>
+    /// <summary>Whether to return the keys without their values.</summary>
     public bool KeysOnly { get; init; }
 
-    /// <summary>Only the count.</summary>
+    /// <summary>Whether to return only <see cref="RangeResult.TotalCount"/>, and no keys.</summary>
     public bool CountOnly { get; init; }
 
-    /// <summary>Only pairs with a mod revision ≥ this; 0: no filter.</summary>
+    /// <summary>If set, returns only keys that were last written at this revision or later.</summary>
     public Revision MinModRevision { get; init; }
 
-    /// <summary>Only pairs with a mod revision ≤ this; 0: no filter.</summary>
+    /// <summary>If set, returns only keys that were last written at this revision or earlier.</summary>
     public Revision MaxModRevision { get; init; }
 
-    /// <summary>Only pairs with a create revision ≥ this; 0: no filter.</summary>
+    /// <summary>If set, returns only keys that were created at this revision or later.</summary>
     public Revision MinCreateRevision { get; init; }
 
-    /// <summary>Only pairs with a create revision ≤ this; 0: no filter.</summary>
+    /// <summary>If set, returns only keys that were created at this revision or earlier.</summary>
     public Revision MaxCreateRevision { get; init; }
 
     /// <summary>

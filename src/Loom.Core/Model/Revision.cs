@@ -3,12 +3,17 @@ using System.Text.Json.Serialization;
 namespace Loom;
 
 /// <summary>
-/// Number of a committed write transaction, etcd's main revision: an empty store is at 1, each transaction that changes
-/// something adds one.
+/// The position of a write in the history of the store. An empty store is at revision 1, and each transaction that
+/// changes something adds one. All members agree on it.
 /// </summary>
-/// <param name="Number">The revision; 0 means "the newest" in queries.</param>
-public readonly record struct Revision(long Number) : IComparable<Revision>, IFormattable
+public readonly record struct Revision : IComparable<Revision>, IFormattable
 {
+    /// <summary>Wraps the number of a revision, for example one that came back as an ETag.</summary>
+    public Revision(long number) => Number = number;
+
+    /// <summary>The revision as a number. Where a query takes a revision, 0 stands for the newest.</summary>
+    public long Number { get; init; }
+
     /// <summary>The revision after this one.</summary>
     [JsonIgnore]
     public Revision Next => new(Number + 1);

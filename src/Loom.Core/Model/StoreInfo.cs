@@ -6,10 +6,13 @@ public sealed record StoreInfo
     /// <summary>The newest revision that the store has applied. Other members may be ahead.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>Grows with each restore from a backup. A revision of another epoch is not of this history.</summary>
+    /// <summary>How often the cluster was restored from a backup. Revisions of two epochs cannot be compared.</summary>
     public long Epoch { get; init; }
 
-    /// <summary>The time by which leases end. It counts 10 s in 11 s, and only while the cluster has a leader with a quorum.</summary>
+    /// <summary>
+    /// The clock by which leases expire. It is neither a date nor the uptime: it stands still while the cluster has no
+    /// leader, and runs a tenth slow so that no lease expires early.
+    /// </summary>
     public TimeSpan ClusterTime { get; init; }
 
     /// <summary>The name of this member. Null: the store is an observer or a client.</summary>

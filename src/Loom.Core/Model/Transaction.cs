@@ -3,17 +3,32 @@ using Loom.Store.Model;
 namespace Loom.LowLevel;
 
 /// <summary>
-/// If all compares hold, the success operations, else the failure operations; atomically, at one revision.
+/// A transaction in etcd's form: if all conditions hold, the store applies one list of operations, and otherwise
+/// another. All of it happens atomically, at one revision.
 /// </summary>
-/// <param name="Compares">Conditions, ANDed; none = true.</param>
-/// <param name="Success">Operations when all hold.</param>
-/// <param name="Failure">Operations otherwise.</param>
-public sealed record Transaction(
-    IReadOnlyList<Compare> Compares,
-    IReadOnlyList<Operation> Success,
-    IReadOnlyList<Operation> Failure
-)
+public sealed record Transaction
 {
+    /// <summary>Creates a transaction from its conditions and its two branches.</summary>
+    public Transaction(
+        IReadOnlyList<Compare> compares,
+        IReadOnlyList<Operation> success,
+        IReadOnlyList<Operation> failure
+    )
+    {
+        Compares = compares;
+        Success = success;
+        Failure = failure;
+    }
+
+    /// <summary>The conditions. With none, the transaction always succeeds.</summary>
+    public IReadOnlyList<Compare> Compares { get; init; }
+
+    /// <summary>The operations to apply if all conditions hold.</summary>
+    public IReadOnlyList<Operation> Success { get; init; }
+
+    /// <summary>The operations to apply if a condition does not hold.</summary>
+    public IReadOnlyList<Operation> Failure { get; init; }
+
     /// <summary>
     /// As <see cref="RangeQuery.MaxBytes"/>, for all that a transaction returns together. Of one that writes it is
     /// estimated before it is proposed, with both branches: when it is refused, nothing was applied.

@@ -1,13 +1,30 @@
+using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Model;
+
 namespace Loom;
 
 /// <summary>
-/// Events in the order of their revisions, those of a revision together and in the order of its transaction: a revision
-/// is never split over two batches.
+/// The changes that a watch delivers together, in the order of their revisions. The changes of one transaction are
+/// never split over two batches.
 /// </summary>
-/// <param name="Revision">The watch is complete through this revision: to take it up again, begin at the next.</param>
-/// <param name="Events">None: a mark of progress.</param>
-public sealed record WatchBatch(Revision Revision, IReadOnlyList<WatchEvent> Events)
+public sealed record WatchBatch : ILoomResult
 {
+    /// <summary>Creates an instance for an object initializer or a deserializer.</summary>
+    public WatchBatch() { }
+
+    [SetsRequiredMembers]
+    internal WatchBatch(Revision revision, IReadOnlyList<WatchEvent> events)
+    {
+        Revision = revision;
+        Events = events;
+    }
+
+    /// <summary>The watch has delivered all changes through this revision. To resume it, begin at the next one.</summary>
+    public required Revision Revision { get; init; }
+
+    /// <summary>The changes. There are none in a batch that only reports progress.</summary>
+    public required IReadOnlyList<WatchEvent> Events { get; init; }
+
     /// <summary>
     /// The newest revision of this replica when the batch was made; far from <see cref="Revision"/> while the watch is
     /// reading history.
@@ -15,11 +32,10 @@ public sealed record WatchBatch(Revision Revision, IReadOnlyList<WatchEvent> Eve
     public Revision StoreRevision { get; init; }
 
     /// <summary>
-    /// The watch was behind when it got this: it began in the past, or its reader was slow. etcd's API sends such
-    /// events together, and all others in a response for each revision.
+    /// Whether these changes come from the history, because the watch began in the past or its reader has fallen behind.
     /// </summary>
-    public bool IsHistory { get; init; }
+    public bool IsCatchingUp { get; init; }
 
-    /// <summary>Says only that nothing else happened.</summary>
+    /// <summary>Whether the batch has no events, and only reports that nothing has changed through <see cref="Revision"/>.</summary>
     public bool IsProgress => Events.Count == 0;
 }

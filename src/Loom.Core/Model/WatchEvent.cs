@@ -1,8 +1,34 @@
+using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Model;
+
 namespace Loom;
 
-/// <summary>One change of one key.</summary>
-/// <param name="Kind">Put or delete.</param>
-/// <param name="KeyValue">Of a put: the new pair. Of a delete: the key, and the revision of the delete as
-/// <see cref="KeyValue.ModRevision"/>; the rest is empty.</param>
-/// <param name="Previous">The pair before that revision, where it was asked for, existed and was not compacted.</param>
-public sealed record WatchEvent(WatchEventKind Kind, KeyValue KeyValue, KeyValue? Previous = null);
+/// <summary>One change of one key, with its value as bytes.</summary>
+public sealed record WatchEvent : ILoomResult
+{
+    /// <summary>Creates an instance for an object initializer or a deserializer.</summary>
+    public WatchEvent() { }
+
+    [SetsRequiredMembers]
+    internal WatchEvent(WatchEventKind kind, KeyValue keyValue, KeyValue? previous = null)
+    {
+        Kind = kind;
+        KeyValue = keyValue;
+        Previous = previous;
+    }
+
+    /// <summary>Whether the key was put or deleted.</summary>
+    public required WatchEventKind Kind { get; init; }
+
+    /// <summary>
+    /// The key with its new value. After a delete it has only the key, and the revision of the delete as its
+    /// <c>ModRevision</c>.
+    /// </summary>
+    public required KeyValue KeyValue { get; init; }
+
+    /// <summary>
+    /// The key as it was before. It is null unless <see cref="WatchQuery.IncludePrevious"/> is set, the key existed,
+    /// and that version is not compacted.
+    /// </summary>
+    public KeyValue? Previous { get; init; }
+}

@@ -2,10 +2,15 @@ using Loom.Store.Model;
 
 namespace Loom;
 
-/// <summary>What a watch is for.</summary>
-/// <param name="Range">The key or the keys.</param>
-public sealed record WatchQuery(KeyRange Range)
+/// <summary>Selects the changes that a watch delivers.</summary>
+public sealed record WatchQuery
 {
+    /// <summary>Creates a query for all puts and deletes in a range, from now on.</summary>
+    public WatchQuery(KeyRange range) => Range = range;
+
+    /// <summary>The key or the keys to watch.</summary>
+    public KeyRange Range { get; init; }
+
     /// <summary>
     /// The first revision whose events are delivered. 0 (default): those after the call. One that is not written yet:
     /// silence until then. One below the compacted revision: the watch ends at once with
@@ -16,10 +21,10 @@ public sealed record WatchQuery(KeyRange Range)
     /// <summary>The history that <see cref="From"/> is of. Null: that of the store at the call.</summary>
     internal StoreHistory? History { get; init; }
 
-    /// <summary>Deliver puts. Default true.</summary>
+    /// <summary>Whether to deliver puts. The default is true.</summary>
     public bool IncludePuts { get; init; } = true;
 
-    /// <summary>Deliver deletes. Default true.</summary>
+    /// <summary>Whether to deliver deletes. The default is true.</summary>
     public bool IncludeDeletes { get; init; } = true;
 
     /// <summary>

@@ -20,11 +20,14 @@ internal readonly record struct CommitLoop(
     /// <summary>The key that the function changes, if the caller knows it. The call then queues before its first run.</summary>
     public string? Key { get; init; }
 
-    /// <summary>The caller's place among the writes of <see cref="Key"/>. Null: the call takes one.</summary>
-    public KeyOrder.Turn? Turn { get; init; }
-
     /// <summary>The caller has passed a read barrier that is new enough. A run that writes nothing then needs no check.</summary>
     public bool IsFresh { get; init; }
+
+    /// <summary>
+    /// For a <see cref="Send"/> that retries, as a job's does: says after which errors the grant of a lease for a time to
+    /// live is retried too, and after which pause. By default such an error ends the call.
+    /// </summary>
+    public Func<LoomException, TimeSpan?>? PauseBeforeRegrant { get; init; }
 
     /// <param name="function">Builds the transaction: an Action, or a Func that returns a Task or a ValueTask.</param>
     /// <param name="ct">Stops the waiting, not a write that was sent.</param>
@@ -33,16 +36,15 @@ internal readonly record struct CommitLoop(
         ArgumentNullException.ThrowIfNull(function);
         using Attempts attempts = new(Store, Timeout, ct) { IsFresh = IsFresh };
         bool hasTurns = Key is not null;
-        using KeyOrder.Turn? taken = Key is not null && Turn is null ? WriteOrder.Of(Store).Join(Key) : null;
+        int lostLeases = 0;
         if (Key is not null)
         {
-            await WriteOrder.FollowAsync((Turn ?? taken)!.EarlierEnded, Key, attempts.Left, ct).ConfigureAwait(false);
             await attempts.QueueAsync(Key).ConfigureAwait(false);
         }
 
         while (true)
         {
-            StoreHistory history = Store.History();
+            StoreHistory history = Store.History;
             TransactionReads reads = new(Store, ct);
             if (await TryBuildAsync(reads, function, attempts, ct).ConfigureAwait(false) is not { } commit)
             {
@@ -65,7 +67,7 @@ internal readonly record struct CommitLoop(
             if (!hasTurns)
             {
                 hasTurns = true;
-                if (await QueueAsync(Store, commit, attempts, ct).ConfigureAwait(false))
+                if (await QueueAsync(commit, attempts).ConfigureAwait(false))
                 {
                     continue;
                 }
@@ -74,17 +76,33 @@ internal readonly record struct CommitLoop(
             Transaction transaction = commit.ToTransaction() with { History = history, Losses = attempts.Losses };
             try
             {
+                if (commit.Leases is not null)
+                {
+                    transaction = await commit
+                        .Leases.AttachAsync(Store, transaction, PauseBeforeRegrant, ct)
+                        .ConfigureAwait(false);
+                }
+
                 TransactionResult result = Send is null
                     ? await Store.TransactAsync(transaction, null, ct).ConfigureAwait(false)
                     : await Send(transaction, ct).ConfigureAwait(false);
-                if (commit.ResultOf(result) is { } own)
+                if (!commit.IsConflict(result))
                 {
-                    return own;
+                    return result;
                 }
             }
             catch (LoomException refusal) when (commit.IsConflict(refusal))
             {
                 // Nothing was applied, as after a condition that has failed.
+            }
+            catch (LoomException refusal)
+                when (refusal.Code == LoomErrorCode.LeaseNotFound
+                    && commit.Leases is not null
+                    && ++lostLeases < SharedLeases.MaxTries
+                )
+            {
+                commit.Leases.Forget(Store);
+                continue;
             }
             catch (LoomException refusal)
                 when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied } && !attempts.IsSpent
@@ -148,7 +166,7 @@ internal readonly record struct CommitLoop(
 
         if (!reads.IsCompacted)
         {
-            return new Commit(builder.Build(), reads.Set);
+            return new Commit(builder);
         }
 
         if (attempts.IsSpent)
@@ -186,18 +204,11 @@ internal readonly record struct CommitLoop(
         }
     }
 
-    /// <summary>True: the caller had to wait for a key that it has read.</summary>
-    private static async ValueTask<bool> QueueAsync(
-        ILoomStore store,
-        Commit commit,
-        Attempts attempts,
-        CancellationToken ct
-    )
+    /// <summary>Takes the turns of the keys that the commit reads and writes, and returns whether it had to wait for one.</summary>
+    private static async ValueTask<bool> QueueAsync(Commit commit, Attempts attempts)
     {
-        List<KeyRange> written = commit.Written();
-        await WriteOrder.Of(store).WaitAsync(written, attempts.Left, ct).ConfigureAwait(false);
         bool waited = false;
-        foreach (string key in commit.Turns(written))
+        foreach (string key in commit.Turns())
         {
             waited |= await attempts.QueueAsync(key).ConfigureAwait(false);
         }

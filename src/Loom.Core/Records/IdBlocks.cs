@@ -19,10 +19,10 @@ internal sealed class IdBlocks
     private readonly Dictionary<string, Block> blocks = [];
     private readonly KeyedLock reservations = new();
 
-    public static ValueTask<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct) =>
+    public static Task<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct) =>
         OfUsers.Of(store).GiveAsync(store, key, size, ct);
 
-    private async ValueTask<long> GiveAsync(ILoomStore store, string key, int size, CancellationToken ct)
+    private async Task<long> GiveAsync(ILoomStore store, string key, int size, CancellationToken ct)
     {
         ArgumentNullException.ThrowIfNull(key);
         ArgumentOutOfRangeException.ThrowIfLessThan(size, 1);
@@ -42,12 +42,12 @@ internal sealed class IdBlocks
         }
     }
 
-    private async ValueTask<long> ReserveAsync(ILoomStore store, string key, int size, CancellationToken ct)
+    private async Task<long> ReserveAsync(ILoomStore store, string key, int size, CancellationToken ct)
     {
         // The function of a transaction may ask for an id. A run that does not count leaves a gap, and no harm.
         TransactionReads.Enter(null);
-        StoreHistory history = store.History();
-        long last = await PlainRecords.AddAsync(Writer.Of(store), key, size, ct).ConfigureAwait(false);
+        StoreHistory history = store.History;
+        long last = await PlainRecords.IncrementAsync(Writer.Of(store), key, size, ct).ConfigureAwait(false);
         long first = last - size + 1;
         lock (gate)
         {

@@ -14,7 +14,7 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
     private long mended;
     private long build;
 
-    public async ValueTask<long> RunAsync(CancellationToken ct)
+    public async Task<long> RunAsync(CancellationToken ct)
     {
         MapWriter<TKey, TValue> writes = new(map, writer);
         await writes.DefineAsync((seen, _) => new(Begin(seen)), ct).ConfigureAwait(false);

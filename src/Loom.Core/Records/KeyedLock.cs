@@ -28,7 +28,7 @@ internal sealed class KeyedLock
     }
 
     /// <summary>A server makes a view (<see cref="ILoomStore.As"/>) for each request. All share one queue.</summary>
-    public static KeyedLock Of(ILoomStore store) => OfReplicas.GetValue(store.Shared(), static _ => new KeyedLock());
+    public static KeyedLock Of(ILoomStore store) => OfReplicas.GetValue(store.Shared, static _ => new KeyedLock());
 
     /// <summary>Waits for the turn, in the order of the calls. The caller must <see cref="Leave"/> afterwards.</summary>
     /// <returns>Whether another caller was before this one.</returns>

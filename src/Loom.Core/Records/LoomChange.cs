@@ -1,20 +1,52 @@
+using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Model;
+
 namespace Loom;
 
 /// <summary>One change of one typed record, as a watch delivers it.</summary>
-/// <param name="Kind">Put or delete. A record whose time to live has passed is deleted.</param>
-/// <param name="Key">The key.</param>
-/// <param name="Value">The new value; after a delete, the default of the type.</param>
-/// <param name="Previous">The record before; null if there was none, or if it is compacted or cannot be read.</param>
-/// <param name="Revision">The revision of the change. Changes of one transaction have the same.</param>
-/// <param name="ResumeFrom">
-/// Where a later watch must begin to miss nothing after this change. Inside a transaction this is
-/// <paramref name="Revision"/>, so its changes come again. After its last change this is the next revision.
-/// </param>
-public sealed record LoomChange<TKey, TValue>(
-    WatchEventKind Kind,
-    TKey Key,
-    TValue? Value,
-    LoomRecord<TKey, TValue>? Previous,
-    Revision Revision,
-    Revision ResumeFrom
-);
+public sealed record LoomChange<TKey, TValue> : ILoomResult
+{
+    /// <summary>Creates an instance for an object initializer or a deserializer.</summary>
+    public LoomChange() { }
+
+    [SetsRequiredMembers]
+    internal LoomChange(
+        WatchEventKind kind,
+        TKey key,
+        TValue? value,
+        LoomRecord<TKey, TValue>? previous,
+        Revision revision,
+        Revision resumeFrom
+    )
+    {
+        Kind = kind;
+        Key = key;
+        Value = value;
+        Previous = previous;
+        Revision = revision;
+        ResumeFrom = resumeFrom;
+    }
+
+    /// <summary>Whether the record was put or deleted. A record whose time to live has passed is deleted.</summary>
+    public required WatchEventKind Kind { get; init; }
+
+    /// <summary>The key.</summary>
+    public required TKey Key { get; init; }
+
+    /// <summary>The new value. After a delete it is the default of the type.</summary>
+    public TValue? Value { get; init; }
+
+    /// <summary>
+    /// The record as it was before, or null if there was none, or if that version is compacted or cannot be read.
+    /// </summary>
+    public LoomRecord<TKey, TValue>? Previous { get; init; }
+
+    /// <summary>The revision of the change. All changes of one transaction have the same.</summary>
+    public required Revision Revision { get; init; }
+
+    /// <summary>
+    /// The revision from which a later watch must begin to miss nothing after this change. In the middle of a
+    /// transaction it is <see cref="Revision"/>, so the changes of that transaction come again.
+    /// </summary>
+    public required Revision ResumeFrom { get; init; }
+}

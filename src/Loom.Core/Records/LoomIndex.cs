@@ -27,6 +27,6 @@ public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TVa
     /// call again. The definition and the entries that were written until then stay. OutdatedMap: this object lacks a
     /// stored index or the version of a record. IndexNotBuilt: the index was dropped meanwhile.
     /// </exception>
-    public ValueTask<long> RebuildAsync(CancellationToken cancellationToken = default) =>
+    public Task<long> RebuildAsync(CancellationToken cancellationToken = default) =>
         new IndexRepair<TKey, TValue>(Source.Map, Source.Index!, writer).RunAsync(cancellationToken);
 }

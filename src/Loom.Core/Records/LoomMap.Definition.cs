@@ -6,7 +6,7 @@ namespace Loom;
 public sealed partial class LoomMap<TKey, TValue>
 {
     /// <summary>
-    /// Adds an index. Add all of them before the first write of this object, and 16 at most. If the map has records
+    /// Declares a secondary index, by which you can find and order records. Add all of them before the first write of this object, and 16 at most. If the map has records
     /// already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/> once, before the first query.
     /// </summary>
     /// <param name="name">The name of the index in the store, without a slash. A changed index needs a new name.</param>
@@ -14,6 +14,13 @@ public sealed partial class LoomMap<TKey, TValue>
     /// <param name="unique">Refuse a write that gives two records the same value (UniqueViolation).</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TBy"/> cannot be indexed.</exception>
+    /// <example>
+    /// <code>
+    /// LoomMap&lt;long, string&gt; emails = store.Map&lt;long, string&gt;("emails");
+    /// LoomIndex&lt;string, long, string&gt; byEmail = emails.AddIndex("email", email => email.ToLowerInvariant(), unique: true);
+    /// LoomRecord&lt;long, string&gt;? ann = await byEmail.EqualTo("ann@example.com").FirstOrDefaultAsync();
+    /// </code>
+    /// </example>
     public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(string name, Func<TValue, TBy?> select, bool unique = false)
     {
         ArgumentNullException.ThrowIfNull(select);
@@ -50,7 +57,7 @@ public sealed partial class LoomMap<TKey, TValue>
     /// <param name="name">The name of the index. This object need not have it.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>Whether the store had the definition or an entry.</returns>
-    public async ValueTask<bool> DropIndexAsync(string name, CancellationToken cancellationToken = default)
+    public async Task<bool> DropIndexAsync(string name, CancellationToken cancellationToken = default)
     {
         string entries = Layout.PrefixOfIndex(name);
         bool wasThere = false;

@@ -3,45 +3,47 @@ namespace Loom;
 // Writes of one record. Those inside a larger transaction are in LoomTransaction.
 public sealed partial class LoomMap<TKey, TValue>
 {
-    /// <summary>Puts a record that stays until it is deleted; returns its revision.</summary>
-    /// <remarks>It replaces the whole record, also members that your type does not know. An update keeps those.</remarks>
+    /// <summary>Inserts or replaces a record, together with its index entries. It stays until it is deleted.</summary>
+    /// <remarks>
+    /// A put replaces the whole record, with its time to live and any JSON properties that your type does not know. To
+    /// change a record and keep those, use <see cref="UpdateAsync"/>.
+    /// </remarks>
+    /// <returns>The revision of the write.</returns>
     /// <exception cref="LoomException">
     /// UniqueViolation. OutdatedMap. RequestTooLarge: more than 1.5 MiB by default. Conflict or Overloaded: other
-    /// writers of this key used up <see cref="LoomMapOptions.Timeout"/>. Nothing was applied in these cases.
+    /// writers of this key used up <see cref="LoomMapOptions.ContentionTimeout"/>. Nothing was applied in these cases.
     /// </exception>
-    public ValueTask<Revision> PutAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
-        writes.PutAsync(Layout.IdOf(key), value, lease: 0, cancellationToken);
+    public Task<Revision> PutAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
+        writes.PutAsync(Layout.IdOf(key), value, LeaseId.None, cancellationToken);
 
-    /// <summary>Puts a record that is deleted when a lease ends, together with its index entries.</summary>
+    /// <summary>Inserts or replaces a record that is deleted, with its index entries, when a lease ends.</summary>
     /// <inheritdoc cref="PutAsync(TKey, TValue, CancellationToken)"/>
-    public ValueTask<Revision> PutAsync(
+    public Task<Revision> PutAsync(
         TKey key,
         TValue value,
-        long lease,
+        LeaseId lease,
         CancellationToken cancellationToken = default
     ) => writes.PutAsync(Layout.IdOf(key), value, lease, cancellationToken);
 
-    /// <summary>
-    /// Puts a record that is deleted after a time, together with its index entries; returns its revision.
-    /// It lives at least so long from the call. It may live 2 % and 3 s longer, and longer while there is no leader.
-    /// </summary>
-    /// <inheritdoc cref="PutAsync(TKey, TValue, CancellationToken)"/>
-    public ValueTask<Revision> PutAsync(
+    /// <summary>Inserts or replaces a record that expires, with its index entries, after its time to live (TTL).</summary>
+    /// <returns>The revision of the write.</returns>
+    /// <inheritdoc cref="LoomStoreExtensions.PutAsync{T}(ILoomKeys, string, T, TimeSpan, CancellationToken)" path="/remarks"/>
+    public Task<Revision> PutAsync(
         TKey key,
         TValue value,
         TimeSpan timeToLive,
         CancellationToken cancellationToken = default
     ) => writes.PutAsync(Layout.IdOf(key), value, timeToLive, cancellationToken);
 
-    /// <summary>Puts a record, without a time to live, only if it has not changed since it was read.</summary>
-    /// <remarks>This is an update, so the record keeps the members that your type does not know.</remarks>
+    /// <summary>Stores a record, without a time to live, only if it still has the revision at which you read it.</summary>
+    /// <remarks>This is an update, so the record keeps the JSON properties that your type does not know.</remarks>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="expected">The revision of the record (<see cref="GetRecord"/>); 0: it must be missing.</param>
+    /// <param name="expected">The revision that <see cref="GetRecordAsync"/> gave, or <c>default</c> if the key must not exist.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>The new revision; null if the record has another revision, and nothing was applied.</returns>
     /// <inheritdoc cref="PutAsync(TKey, TValue, CancellationToken)"/>
-    public ValueTask<Revision?> PutIfUnchangedAsync(
+    public Task<Revision?> PutIfUnchangedAsync(
         TKey key,
         TValue value,
         Revision expected,
@@ -49,7 +51,7 @@ public sealed partial class LoomMap<TKey, TValue>
     ) => writes.TryPutAsync(Layout.IdOf(key), value, expected, cancellationToken);
 
     /// <summary>Changes a record atomically, and returns its new value. The record keeps its time to live.</summary>
-    /// <remarks>It also keeps the members that your type does not know, or the call fails with OutdatedMap.</remarks>
+    /// <remarks>It also keeps the JSON properties that your type does not know, or the call fails with OutdatedMap.</remarks>
     /// <param name="key">The key.</param>
     /// <param name="update">
     /// Gets the value, or the default of the type if the key is missing. Returns the new value, or null to delete the
@@ -59,14 +61,15 @@ public sealed partial class LoomMap<TKey, TValue>
     /// <param name="cancellationToken">Stops the waiting, not a write that was sent.</param>
     /// <exception cref="OutcomeUnknownException">The change is applied once or not at all. Read the record.</exception>
     /// <exception cref="LoomException">As for a put, and UnreadableRecord.</exception>
-    public ValueTask<TValue?> UpdateAsync(
+    public Task<TValue?> UpdateAsync(
         TKey key,
         Func<TValue?, TValue?> update,
         CancellationToken cancellationToken = default
     ) => writes.UpdateAsync(Layout.IdOf(key), update, cancellationToken);
 
-    /// <summary>Deletes a record with its index entries. Returns whether it was there.</summary>
+    /// <summary>Deletes a record with its index entries.</summary>
+    /// <returns>Whether the record existed.</returns>
     /// <exception cref="LoomException">OutdatedMap, Conflict or Overloaded, as for a put.</exception>
-    public ValueTask<bool> DeleteAsync(TKey key, CancellationToken cancellationToken = default) =>
+    public Task<bool> DeleteAsync(TKey key, CancellationToken cancellationToken = default) =>
         writes.DeleteAsync(Layout.IdOf(key), cancellationToken);
 }

@@ -59,7 +59,8 @@ public sealed partial class LoomMap<
     /// <param name="fence">For example <see cref="LockHandle.Fenced"/>.</param>
     public LoomMap<TKey, TValue> WithFence(FencedStore fence) => new(Writer.Of(fence), Layout);
 
-    /// <summary>Reads this replica, now. Returns the default of the type if the key is missing.</summary>
+    /// <summary>Reads a value from the replica in this process, without a network call. The value may be stale.</summary>
+    /// <returns>The value, or the default of the type if the map has no such key.</returns>
     /// <remarks>A client has no replica, so there it throws <see cref="InvalidOperationException"/>. Use <c>GetAsync</c>.</remarks>
     /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
     public TValue? Get(TKey key)
@@ -68,7 +69,8 @@ public sealed partial class LoomMap<
         return Source.Reader.GetNow(Layout.KeyOf(id)) is { } pair ? Layout.ReadValue(id, pair) : default;
     }
 
-    /// <summary>Reads this replica, now, with the revision of the record. Returns null if the key is missing.</summary>
+    /// <summary>Reads a value with its revision from the replica in this process. The value may be stale.</summary>
+    /// <returns>The record, or null if the map has no such key.</returns>
     /// <inheritdoc cref="Get"/>
     public LoomRecord<TKey, TValue>? GetRecord(TKey key)
     {
@@ -76,12 +78,22 @@ public sealed partial class LoomMap<
         return RecordOf(key, id, Source.Reader.GetNow(Layout.KeyOf(id)));
     }
 
-    /// <summary>Reads a value, linearizable. Returns the default of the type if the key is missing.</summary>
+    /// <summary>Reads a value. The read is linearizable, so it sees every write that any process had acknowledged.</summary>
+    /// <returns>The value, or the default of the type if the map has no such key.</returns>
     /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
     public ValueTask<TValue?> GetAsync(TKey key, CancellationToken cancellationToken = default) =>
         GetAsync(key, ReadConsistency.Linearizable, cancellationToken);
 
-    /// <summary>Reads a record with its revision, linearizable. Returns null if the key is missing.</summary>
+    /// <summary>Returns whether the map has a record with this key. The read is linearizable, and fetches no value.</summary>
+    public async ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default)
+    {
+        RangeQuery query = new(KeyRange.Single(Layout.KeyOf(Layout.IdOf(key)))) { KeysOnly = true };
+        RangeResult found = await Store.RangeAsync(query, cancellationToken).ConfigureAwait(false);
+        return found.KeyValues.Count > 0;
+    }
+
+    /// <summary>Reads a value with its revision, which can serve as an ETag. The read is linearizable.</summary>
+    /// <returns>The record, or null if the map has no such key.</returns>
     /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
     public async ValueTask<LoomRecord<TKey, TValue>?> GetRecordAsync(
         TKey key,
@@ -98,7 +110,8 @@ public sealed partial class LoomMap<
         );
     }
 
-    /// <summary>Reads with the given consistency. Returns the default of the type if the key is missing.</summary>
+    /// <summary>Reads a value, as fresh as <paramref name="consistency"/> asks.</summary>
+    /// <returns>The value, or the default of the type if the map has no such key.</returns>
     /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
     public async ValueTask<TValue?> GetAsync(
         TKey key,
@@ -113,17 +126,17 @@ public sealed partial class LoomMap<
         return pair is null ? default : Layout.ReadValue(id, pair);
     }
 
-    /// <summary>Every change of the records, from this call on.</summary>
+    /// <summary>Streams the changes of all records, from now on.</summary>
     [OverloadResolutionPriority(-1)]
     public IAsyncEnumerable<LoomChange<TKey, TValue>> WatchAsync(CancellationToken cancellationToken) =>
         WatchAsync(from: default, cancellationToken);
 
     /// <summary>
-    /// Every change of the records, in order, with the promises and errors of
+    /// Streams the changes of all records, in order, with the promises and errors of
     /// <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/>. A value of another type ends the watch with
     /// UnreadableRecord.
     /// </summary>
-    /// <param name="from">The first revision; 0, the default: the changes after this call.</param>
+    /// <param name="from">The first revision to deliver. By default the watch begins with the next change.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     public IAsyncEnumerable<LoomChange<TKey, TValue>> WatchAsync(
         Revision from = default,

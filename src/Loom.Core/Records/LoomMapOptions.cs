@@ -9,11 +9,11 @@ public sealed class LoomMapOptions
     /// How long a write may wait behind other callers and try again after conflicts. Default 30 s; more than 0, at most
     /// a day. It never ends an attempt that is under way.
     /// </summary>
-    public TimeSpan Timeout { get; set; } = Attempts.DefaultTimeout;
+    public TimeSpan ContentionTimeout { get; set; } = Attempts.DefaultTimeout;
 
     internal void Check()
     {
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(Timeout, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(Timeout, TimeSpan.FromDays(1));
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(ContentionTimeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(ContentionTimeout, TimeSpan.FromDays(1));
     }
 }

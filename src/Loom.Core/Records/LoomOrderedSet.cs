@@ -35,8 +35,12 @@ public abstract class LoomOrderedSet<TBy, TKey, TValue>
     /// <summary>The records before <paramref name="end"/>, itself not included.</summary>
     public LoomQuery<TKey, TValue> Before(TBy end) => Query(Whole with { End = Place(end) });
 
-    /// <summary>The records from <paramref name="first"/> on, and before <paramref name="end"/>.</summary>
-    public LoomQuery<TKey, TValue> Between(TBy first, TBy end) => Query(new KeyRange(Place(first), Place(end)));
+    /// <summary>The records from <paramref name="first"/> up to, but not including, <paramref name="end"/>.</summary>
+    public LoomQuery<TKey, TValue> InRange(TBy first, TBy end) => Query(new KeyRange(Place(first), Place(end)));
+
+    /// <summary>The records from <paramref name="first"/> through <paramref name="last"/>, both included, as in SQL.</summary>
+    public LoomQuery<TKey, TValue> Between(TBy first, TBy last) =>
+        Query(new KeyRange(Place(first), KeyText.Bytes(Source.Prefix + format.Write(last) + KeyFormat.AfterSeparator)));
 
     /// <summary>The records whose tuple begins with these whole parts: <c>WithLeadingParts("ann")</c> for ("ann", 7).</summary>
     /// <exception cref="ArgumentException">A part has another type than the tuple has there.</exception>

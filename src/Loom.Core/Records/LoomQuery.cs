@@ -14,7 +14,18 @@ namespace Loom;
 /// <see cref="LoomErrorCode.OutdatedMap"/> one of a higher version. <see cref="LoomErrorCode.IndexNotBuilt"/>: the index
 /// needs <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/>.
 /// </remarks>
-public sealed class LoomQuery<TKey, TValue>
+/// <example>
+/// <code>
+/// LoomMap&lt;long, string&gt; names = store.Map&lt;long, string&gt;("names");
+/// await foreach (LoomRecord&lt;long, string&gt; record in names.All())
+/// {
+///     Console.WriteLine($"{record.Key}: {record.Value}");
+/// }
+///
+/// LoomPage&lt;long, string&gt; page = await names.From(100).ToPageAsync(limit: 20);
+/// </code>
+/// </example>
+public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, TValue>>
 {
     private const int MaxPageRecords = 10_000;
     private const int MaxPageBytes = 32 << 20;
@@ -27,7 +38,7 @@ public sealed class LoomQuery<TKey, TValue>
     /// <summary>The same records, last first. Each step looks at all keys that are left, so keep the range small.</summary>
     public LoomQuery<TKey, TValue> Descending() => new(selection with { IsDescending = true });
 
-    /// <summary>The same query with another freshness.</summary>
+    /// <summary>Returns the same query with another consistency, such as <see cref="ReadConsistency.Local"/>.</summary>
     public LoomQuery<TKey, TValue> WithConsistency(ReadConsistency consistency) =>
         new(selection with { Consistency = consistency });
 
@@ -41,11 +52,16 @@ public sealed class LoomQuery<TKey, TValue>
         return new(selection with { At = revision });
     }
 
-    /// <summary>All records, one by one. The call holds about 8 MiB of them at a time, or 100 records of an index.</summary>
-    public IAsyncEnumerable<LoomRecord<TKey, TValue>> ReadAsync(CancellationToken cancellationToken = default) =>
-        ReadAsync(FirstStep, cancellationToken);
+    /// <summary>
+    /// Reads all records for <c>await foreach</c> or LINQ, at one revision. It holds about 8 MiB of them at a time, or 100
+    /// records of an index. LINQ's operators run in your process, so <c>Where</c> still reads the whole range.
+    /// </summary>
+    public IAsyncEnumerator<LoomRecord<TKey, TValue>> GetAsyncEnumerator(
+        CancellationToken cancellationToken = default
+    ) => ReadAsync(FirstStep, cancellationToken).GetAsyncEnumerator(cancellationToken);
 
-    /// <summary>The first record, or null if there is none.</summary>
+    /// <summary>Reads the first record of the query.</summary>
+    /// <returns>The record, or null if the query has none.</returns>
     public async ValueTask<LoomRecord<TKey, TValue>?> FirstOrDefaultAsync(CancellationToken cancellationToken = default)
     {
         await foreach (LoomRecord<TKey, TValue> record in ReadAsync(1, cancellationToken).ConfigureAwait(false))
@@ -56,9 +72,9 @@ public sealed class LoomQuery<TKey, TValue>
         return null;
     }
 
-    /// <summary>One page. All pages that follow from its cursor show the same revision.</summary>
-    /// <param name="limit">Most records, from 1 to 10,000. A page also ends when its values have reached 32 MiB.</param>
-    /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.NextCursor"/> of the page before; null: the first page.</param>
+    /// <summary>Reads one page of records. All pages that follow from its cursor show the same revision.</summary>
+    /// <param name="limit">The maximum number of records, from 1 to 10,000. A page also ends when its values have reached 32 MiB.</param>
+    /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.NextCursor"/> of the page before, or null for the first page.</param>
     /// <param name="cancellationToken">Stops the call.</param>
     /// <exception cref="ArgumentException">The cursor is damaged, or lies outside this query.</exception>
     public async ValueTask<LoomPage<TKey, TValue>> ToPageAsync(
@@ -154,7 +170,7 @@ public sealed class LoomQuery<TKey, TValue>
 
     private async ValueTask<T> FoldAsync<T>(T result, Func<T, TValue, T> add, CancellationToken ct)
     {
-        await foreach (LoomRecord<TKey, TValue> record in ReadAsync(ct).ConfigureAwait(false))
+        await foreach (LoomRecord<TKey, TValue> record in ReadAsync(FirstStep, ct).ConfigureAwait(false))
         {
             result = add(result, record.Value);
         }

@@ -1,7 +1,28 @@
+using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Model;
+
 namespace Loom;
 
-/// <summary>A typed value with its key.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Value">The value. Each read makes a new object.</param>
-/// <param name="Revision">The revision that wrote the value. It can serve as an ETag.</param>
-public sealed record LoomRecord<TKey, TValue>(TKey Key, TValue Value, Revision Revision);
+/// <summary>A typed value together with its key and its revision.</summary>
+public sealed record LoomRecord<TKey, TValue> : ILoomResult
+{
+    /// <summary>Creates an instance for an object initializer or a deserializer.</summary>
+    public LoomRecord() { }
+
+    [SetsRequiredMembers]
+    internal LoomRecord(TKey key, TValue value, Revision revision)
+    {
+        Key = key;
+        Value = value;
+        Revision = revision;
+    }
+
+    /// <summary>The key.</summary>
+    public required TKey Key { get; init; }
+
+    /// <summary>The value. Each read creates a new object, so you may change it.</summary>
+    public required TValue Value { get; init; }
+
+    /// <summary>The revision that wrote the value. Use it as an ETag for optimistic concurrency.</summary>
+    public required Revision Revision { get; init; }
+}

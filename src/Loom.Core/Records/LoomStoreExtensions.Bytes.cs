@@ -6,12 +6,16 @@ namespace Loom;
 // The short calls whose values stay bytes.
 public static partial class LoomStoreExtensions
 {
-    /// <summary>Reads a key, linearizable: it sees every acknowledged write. Returns null if the key is missing.</summary>
+    /// <summary>
+    /// Reads a key with its bytes and revisions. The read is linearizable, so it sees every acknowledged write. For a typed
+    /// value, call <c>GetAsync&lt;T&gt;</c>.
+    /// </summary>
+    /// <returns>The key and its value, or null if the key does not exist.</returns>
     public static ValueTask<KeyValue?> GetAsync(
         this ILoomKeys store,
         ReadOnlyMemory<byte> key,
         CancellationToken cancellationToken = default
-    ) => new Reader(Writer.Of(store).Store).GetAsync(key, ReadConsistency.Linearizable, cancellationToken);
+    ) => Checked(store).GetAsync(key, ReadConsistency.Linearizable, cancellationToken);
 
     /// <inheritdoc cref="GetAsync(ILoomKeys, ReadOnlyMemory{byte}, CancellationToken)"/>
     public static ValueTask<KeyValue?> GetAsync(
@@ -20,46 +24,39 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => store.GetAsync(KeyText.Bytes(key), cancellationToken);
 
-    /// <summary>Reads a key with the given consistency. Returns null if the key is missing.</summary>
+    /// <inheritdoc cref="ILoomKeys.GetAsync"/>
     public static ValueTask<KeyValue?> GetAsync(
         this ILoomKeys store,
         string key,
         ReadConsistency consistency,
         CancellationToken cancellationToken = default
-    ) => new Reader(Writer.Of(store).Store).GetAsync(KeyText.Bytes(key), consistency, cancellationToken);
+    ) => Checked(store).GetAsync(KeyText.Bytes(key), consistency, cancellationToken);
 
-    /// <summary>Reads this replica, now. Returns null if the key is missing.</summary>
-    public static KeyValue? Get(this ILoomLocalStore store, string key) =>
-        new Reader(Checked(store)).GetNow(KeyText.Bytes(key));
+    /// <inheritdoc cref="ILoomLocalStore.Get"/>
+    public static KeyValue? Get(this ILoomLocalStore store, string key) => Checked(store).Get(KeyText.Bytes(key));
 
-    /// <summary>Reads a range, linearizable. A <see cref="KeyRange"/> is a query, too.</summary>
+    /// <summary>Reads the keys of a range, such as <c>KeyRange.Prefix("config/")</c>, with their bytes. The read is linearizable.</summary>
     public static ValueTask<RangeResult> RangeAsync(
         this ILoomKeys store,
         RangeQuery query,
         CancellationToken cancellationToken = default
-    ) => new Reader(Writer.Of(store).Store).RangeAsync(query, ReadConsistency.Linearizable, cancellationToken);
+    ) => Checked(store).RangeAsync(query, ReadConsistency.Linearizable, cancellationToken);
 
-    /// <summary>Puts a value without a lease; returns its revision.</summary>
-    public static ValueTask<Revision> PutAsync(
+    /// <summary>Stores bytes under a key, where they stay until the key is deleted or replaced.</summary>
+    /// <returns>The revision of the write.</returns>
+    public static Task<Revision> PutAsync(
         this ILoomKeys store,
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,
         CancellationToken cancellationToken
-    ) => Checked(store).PutAsync(key, value, lease: 0, cancellationToken);
+    ) => Checked(store).PutAsync(key, value, LeaseId.None, cancellationToken);
 
     /// <inheritdoc cref="DeleteAsync(ILoomKeys, string, CancellationToken)"/>
-    public static ValueTask<bool> DeleteAsync(
+    public static Task<bool> DeleteAsync(
         this ILoomKeys store,
         ReadOnlyMemory<byte> key,
         CancellationToken cancellationToken = default
     ) => PlainRecords.DeleteAsync(Writer.Of(store), key, cancellationToken);
-
-    /// <summary>Runs a transaction. One that only reads is linearizable.</summary>
-    public static ValueTask<TransactionResult> TransactAsync(
-        this ILoomKeys store,
-        Transaction transaction,
-        CancellationToken cancellationToken
-    ) => Checked(store).TransactAsync(transaction, null, cancellationToken);
 
     /// <summary>
     /// Watches one key from a revision on, by default after this call. For a prefix, pass
@@ -81,7 +78,7 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => store.WatchAsync(KeyText.Bytes(key), from, cancellationToken);
 
-    /// <summary>Watches one key, from this call on.</summary>
+    /// <summary>Streams the changes of one key from now on, with their values as bytes.</summary>
     [OverloadResolutionPriority(-1)]
     public static IAsyncEnumerable<WatchBatch> WatchAsync(
         this ILoomStore store,
@@ -89,7 +86,7 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken
     ) => store.WatchAsync(key, from: default, cancellationToken);
 
-    /// <summary>Watches a range, from this call on.</summary>
+    /// <summary>Streams the changes of a range from now on, with their values as bytes.</summary>
     [OverloadResolutionPriority(-1)]
     public static IAsyncEnumerable<WatchBatch> WatchAsync(
         this ILoomStore store,
@@ -97,12 +94,12 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken
     ) => Checked(store).WatchAsync(range, from: default, cancellationToken);
 
-    /// <summary>Grants a lease with a new id. Its time is rounded up to whole seconds, and is at least 2 s by default.</summary>
-    public static ValueTask<LeaseGrant> GrantAsync(
+    /// <inheritdoc cref="ILoomLeases.GrantAsync"/>
+    public static Task<LeaseGrant> GrantAsync(
         this ILoomLeases leases,
         TimeSpan timeToLive,
         CancellationToken cancellationToken
-    ) => Checked(leases).GrantAsync(timeToLive, id: 0, cancellationToken);
+    ) => Checked(leases).GrantAsync(timeToLive, LeaseId.None, cancellationToken);
 
     private static T Checked<T>(T argument, [CallerArgumentExpression(nameof(argument))] string? name = null)
         where T : class => argument ?? throw new ArgumentNullException(name);

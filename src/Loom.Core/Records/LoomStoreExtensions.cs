@@ -1,174 +1,202 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 using Loom.Store.Records;
 
 namespace Loom;
 
 /// <summary>
-/// The short calls of a store and of a <see cref="FencedStore"/>: string keys, text, bytes and typed values.
-/// Durability, visibility and errors are those of <see cref="ILoomStore"/>.
+/// The everyday calls of a store, with string keys and typed values. Most of them also work on the
+/// <see cref="FencedStore"/> of a lock. Durability, order and errors are described at <see cref="ILoomStore"/>.
 /// </summary>
 /// <remarks>
-/// <para>A key is its UTF-8 bytes. Text and bytes are stored as they are. Any other value is its JSON
-/// (<see cref="ILoomStore.JsonOptions"/>), so every client can read it. Do not write the keys of a
-/// <see cref="LoomMap{TKey, TValue}"/> with these calls.</para>
-/// <para>Under a fence, each write throws <see cref="FenceLostException"/> and changes nothing once the lock is lost.</para>
+/// A key is stored as its UTF-8 bytes. Text and bytes are stored as they are, and any other value as its JSON
+/// (<see cref="ILoomStore.JsonOptions"/>), so <c>loom get</c> and every etcd client can read it. Write the records of a
+/// <see cref="LoomMap{TKey, TValue}"/> only through that map, because these calls do not update its indexes.
 /// </remarks>
 public static partial class LoomStoreExtensions
 {
-    /// <summary>The map of this name: typed records in the order of their keys, with indexes. It calls nothing yet.</summary>
-    /// <remarks>Keep the map, because its indexes belong to the object. Its values are JSON.</remarks>
-    /// <exception cref="ArgumentException">A part of the name between slashes is empty, r or i.</exception>
+    /// <summary>
+    /// Returns a map: a named collection of typed records in the order of their keys, like a table. It can have secondary
+    /// indexes. The call reads and writes nothing.
+    /// </summary>
+    /// <remarks>Each call creates a new object, and indexes belong to that object. So create a map once, and keep it.</remarks>
+    /// <exception cref="ArgumentException">A part of the name between slashes is empty, "r" or "i".</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TKey"/> cannot be a key.</exception>
+    /// <example>
+    /// <code>
+    /// LoomMap&lt;long, string&gt; names = store.Map&lt;long, string&gt;("names");
+    /// await names.PutAsync(7, "Ann");
+    /// string? name = await names.GetAsync(7);
+    /// </code>
+    /// </example>
     public static LoomMap<TKey, TValue> Map<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey,
         TValue
     >(this ILoomStore store, string name)
         where TKey : notnull => new(store, name);
 
-    /// <summary>Puts a value; returns its revision. The key stays until it is deleted.</summary>
-    /// <remarks>It replaces the whole value, also members that your type does not know. An update keeps those.</remarks>
-    /// <exception cref="LoomException">RequestTooLarge: more than 1.5 MiB by default.</exception>
-    public static ValueTask<Revision> PutAsync<T>(
+    /// <summary>Stores a value under a key, where it stays until it is deleted or replaced.</summary>
+    /// <remarks>
+    /// A put replaces the whole value, with its time to live and any JSON properties that your type does not know. To change
+    /// a value and keep those, use <c>UpdateAsync</c>.
+    /// </remarks>
+    /// <returns>The revision of the write.</returns>
+    /// <exception cref="ArgumentException">The value is null, a task, or a result of Loom such as a <see cref="KeyValue"/>.</exception>
+    /// <exception cref="LoomException">RequestTooLarge, above 1.5 MiB by default.</exception>
+    /// <example>
+    /// <code>
+    /// await store.PutAsync("greeting", "hello");
+    /// await Task.WhenAll(store.PutAsync("limits/read", 100), store.PutAsync("limits/write", 10));
+    /// </code>
+    /// </example>
+    public static Task<Revision> PutAsync<T>(
         this ILoomKeys store,
         string key,
         T value,
         CancellationToken cancellationToken = default
-    ) => store.PutAsync<T>(key, value, lease: 0, cancellationToken);
+    ) => store.PutAsync<T>(key, value, LeaseId.None, cancellationToken);
 
-    /// <summary>Puts a value that is deleted when a lease ends (<see cref="ILoomStore.Leases"/>); returns its revision.</summary>
-    /// <exception cref="LoomException">LeaseNotFound. RequestTooLarge.</exception>
-    public static ValueTask<Revision> PutAsync<T>(
+    /// <summary>Stores a value that is deleted when a lease ends (<see cref="ILoomStore.Leases"/>).</summary>
+    /// <returns>The revision of the write.</returns>
+    /// <exception cref="LoomException">LeaseNotFound, if the lease has ended. RequestTooLarge, above 1.5 MiB by default.</exception>
+    public static Task<Revision> PutAsync<T>(
         this ILoomKeys store,
         string key,
         T value,
-        long lease,
+        LeaseId lease,
         CancellationToken cancellationToken = default
     )
     {
-        byte[] stored = ValuesOf<T>(store).Write(value);
-        byte[] bytes = KeyText.Bytes(key);
-        Writer writer = Writer.Of(store);
-        WriteOrder order = writer.Order;
-        return order.SendAsync(
-            writer,
-            key,
-            () => store.PutAsync(bytes, stored, lease, cancellationToken),
-            cancellationToken
-        );
+        byte[] stored = ValuesOf<T>(store).WriteRecord(value);
+        return store.PutAsync(KeyText.Bytes(key), stored, lease, cancellationToken);
     }
 
-    /// <summary>
-    /// Puts a value that is deleted after a time; returns its revision. It lives at least so long from the call.
-    /// It may live 2 % and 3 s longer, and longer while there is no leader.
-    /// </summary>
-    /// <remarks>Puts that end at about the same time share a lease. Do not revoke or renew it.</remarks>
-    public static ValueTask<Revision> PutAsync<T>(
+    /// <summary>Stores a value that expires: it is deleted after its time to live (TTL).</summary>
+    /// <remarks>
+    /// <para>A key never expires early, but it does expire late: a TTL of 100 seconds lasts 110 to 113 seconds. Loom adds
+    /// 10 % in case the leader's clock runs fast. It adds a little more because keys that expire at about the same time
+    /// share one lease, which you must not revoke or renew. Nothing expires while the cluster has no leader.</para>
+    /// <para>If the exact moment matters, as for a login token, store the expiry time in the value and check it when you
+    /// read.</para>
+    /// </remarks>
+    /// <returns>The revision of the write.</returns>
+    /// <example>
+    /// <code>
+    /// await store.PutAsync("session/7", "ann", TimeSpan.FromMinutes(20));
+    /// </code>
+    /// </example>
+    public static Task<Revision> PutAsync<T>(
         this ILoomKeys store,
         string key,
         T value,
         TimeSpan timeToLive,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.PutAsync(Writer.Of(store), key, ValuesOf<T>(store).Write(value), timeToLive, cancellationToken);
+    ) =>
+        PlainRecords.PutAsync(
+            Writer.Of(store),
+            key,
+            ValuesOf<T>(store).WriteRecord(value),
+            timeToLive,
+            cancellationToken
+        );
 
-    /// <summary>Changes a value atomically, and returns the new value. The key keeps its time to live.</summary>
+    /// <summary>
+    /// Changes a value atomically: it reads the value, calls your function, and stores the result if the key has not
+    /// changed meanwhile. Otherwise it retries. The key keeps its time to live.
+    /// </summary>
     /// <remarks>
-    /// The function gets the value, or the default of the type if the key is missing. It returns the new value, or null
-    /// to delete the key. It may run several times, so it must have no other effects. At most one of its results is
-    /// written. Its exception ends the call with nothing applied. Updates of one key that wait in this process commit
-    /// together, in the order of their calls. They share one revision, and a watch sees only the last value.
-    /// The value keeps the members that your type does not know, or the call fails with OutdatedMap.
+    /// Updates of one key that wait in this process are committed together. Each function gets the result of the one
+    /// before it, and a watch sees only the last value. The value keeps the JSON properties that your type does not know.
+    /// Where it cannot, the call fails with OutdatedMap.
     /// </remarks>
-    /// <exception cref="OutcomeUnknownException">The change is applied once or not at all. Read the key.</exception>
+    /// <param name="store">The store, or the <see cref="FencedStore"/> of a lock.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="update">
+    /// Gets the value, or the default of the type if the key does not exist. Returns the new value, or null to delete the
+    /// key. It may run several times, so it must have no other effects. If it throws, nothing is applied.
+    /// </param>
+    /// <param name="cancellationToken">Stops the waiting, not a write that was sent.</param>
+    /// <returns>The new value.</returns>
+    /// <exception cref="OutcomeUnknownException">No response came. The change is applied once or not at all, so read the key.</exception>
     /// <exception cref="LoomException">
-    /// Overloaded: 10,000 callers wait for this key, or this one has waited 30 s. Conflict: other processes came first
-    /// for 30 s. UnreadableRecord. Nothing was applied in these cases.
+    /// Overloaded, if 10,000 callers wait for this key or this one has waited 30 s. Conflict, if other writers came first
+    /// for 30 s. UnreadableRecord, if the stored value is not of this type. Nothing was applied in these cases.
     /// </exception>
-    public static ValueTask<T?> UpdateAsync<T>(
+    /// <example>
+    /// <code>
+    /// string[]? tags = await store.UpdateAsync&lt;string[]&gt;("tags", old => [.. old ?? [], "new"]);
+    /// </code>
+    /// </example>
+    public static Task<T?> UpdateAsync<T>(
         this ILoomKeys store,
         string key,
         Func<T?, T?> update,
         CancellationToken cancellationToken = default
     ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, ValuesOf<T>(store), cancellationToken);
 
-    /// <summary>
-    /// Adds to a number atomically, and returns the sum. A missing key counts as 0. The value is decimal text, which
-    /// <c>Get&lt;long&gt;</c> reads. The key keeps its time to live.
-    /// </summary>
+    /// <summary>Adds to a counter atomically. A key that does not exist counts as 0, and the key keeps its time to live.</summary>
     /// <remarks>
-    /// The store adds when it applies the write, so no other writer can come between. Through a decorator of the store
-    /// it is an update, with the turns and errors of <c>UpdateAsync</c>.
+    /// The store adds when it applies the write, so increments never conflict. The value is decimal text, which
+    /// <c>GetAsync&lt;long&gt;</c> reads.
     /// </remarks>
-    /// <exception cref="OutcomeUnknownException">The amount is added once or not at all.</exception>
-    /// <exception cref="LoomException">UnreadableRecord: the value is no number. Nothing was applied.</exception>
-    /// <exception cref="OverflowException">The sum is no long. Nothing was applied.</exception>
-    public static ValueTask<long> IncrementAsync(
+    /// <param name="store">The store, or the <see cref="FencedStore"/> of a lock.</param>
+    /// <param name="key">The key of the counter.</param>
+    /// <param name="amount">What to add. It may be negative.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <returns>The new value of the counter.</returns>
+    /// <exception cref="OutcomeUnknownException">No response came. The amount is added once or not at all.</exception>
+    /// <exception cref="LoomException">UnreadableRecord, if the stored value is no integer. Nothing was applied.</exception>
+    /// <exception cref="OverflowException">The sum does not fit into a <see cref="long"/>. Nothing was applied.</exception>
+    /// <example>
+    /// <code>
+    /// long visits = await store.IncrementAsync("visits");
+    /// </code>
+    /// </example>
+    public static Task<long> IncrementAsync(
         this ILoomKeys store,
         string key,
-        long amount,
+        long amount = 1,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.AddAsync(Writer.Of(store), key, amount, cancellationToken);
+    ) => PlainRecords.IncrementAsync(Writer.Of(store), key, amount, cancellationToken);
 
-    /// <summary>Deletes a key. Returns whether it was there.</summary>
-    /// <remarks>This reads the key, too. A user who may only write passes <c>KeyRange.Single(key)</c>.</remarks>
-    public static ValueTask<bool> DeleteAsync(
+    /// <summary>Deletes one key. To delete all keys with a prefix, pass <see cref="KeyRange.Prefix(string)"/> instead.</summary>
+    /// <remarks>This also needs the right to read the key. A user who may only write passes <c>KeyRange.Single(key)</c>.</remarks>
+    /// <returns>Whether the key existed.</returns>
+    /// <example>
+    /// <code>
+    /// bool existed = await store.DeleteAsync("session/7");
+    /// </code>
+    /// </example>
+    public static Task<bool> DeleteAsync(
         this ILoomKeys store,
         string key,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.DeleteAsync(Writer.Of(store), key, cancellationToken);
+    ) => store.DeleteAsync(KeyText.Bytes(key), cancellationToken);
 
-    /// <summary>
-    /// Runs a function as one strictly serializable transaction. Its reads see one revision and its own writes. Its
-    /// writes are applied only if nothing that it has read has changed. Otherwise the function runs again.
-    /// </summary>
+    /// <summary>Returns the next id of a sequence. No other call with this key gets the same id, in any process.</summary>
     /// <remarks>
-    /// The function may be async. It may run several times, so it must have no other effects. At most one run is applied.
-    /// A plain read of this store inside it is part of the transaction, and a plain write throws.
-    /// Callers of one process that change the same key take turns. Errors are those of <c>UpdateAsync</c>.
+    /// The first id is 1. One write reserves 100 ids for this process, so most calls need no network. Therefore ids have
+    /// gaps, and those of two processes are in no order. The key holds the largest reserved id, so never delete or lower
+    /// it. You may call this inside a transaction, and again after any error.
     /// </remarks>
-    /// <returns><see cref="TransactionResult.Succeeded"/> is false only if a condition of your own does not hold.</returns>
-    /// <exception cref="LoomException">TooManyOperations: the function has read more than 10,000 keys and ranges.</exception>
-    public static ValueTask<TransactionResult> CommitAsync(
-        this ILoomKeys store,
-        Action<LoomTransaction> build,
-        CancellationToken cancellationToken = default
-    ) => Writer.Of(store).Loop.RunAsync(build, cancellationToken);
-
-    /// <inheritdoc cref="CommitAsync(ILoomKeys, Action{LoomTransaction}, CancellationToken)"/>
-    [OverloadResolutionPriority(1)]
-    public static ValueTask<TransactionResult> CommitAsync(
-        this ILoomKeys store,
-        Func<LoomTransaction, Task> build,
-        CancellationToken cancellationToken = default
-    ) => Writer.Of(store).Loop.RunAsync(build, cancellationToken);
-
-    /// <inheritdoc cref="CommitAsync(ILoomKeys, Action{LoomTransaction}, CancellationToken)"/>
-    public static ValueTask<TransactionResult> CommitAsync(
-        this ILoomKeys store,
-        Func<LoomTransaction, ValueTask> build,
-        CancellationToken cancellationToken = default
-    ) => Writer.Of(store).Loop.RunAsync(build, cancellationToken);
-
-    /// <summary>An id that no other call for this key gets, in any process. The first is 1.</summary>
-    /// <remarks>
-    /// One write reserves 100 ids for this process and user, so most calls need no network. Ids have gaps, and their order
-    /// between processes says nothing. The key holds the largest reserved id: never delete or lower it. After any error
-    /// it is safe to call again.
-    /// </remarks>
-    public static ValueTask<long> NextIdAsync(
+    /// <example>
+    /// <code>
+    /// long id = await store.NextIdAsync("ids/order");
+    /// </code>
+    /// </example>
+    public static Task<long> NextIdAsync(
         this ILoomStore store,
         string key,
         CancellationToken cancellationToken = default
     ) => store.NextIdAsync(key, IdBlocks.DefaultSize, cancellationToken);
 
-    /// <summary>An id that no other call for this key gets, from blocks of the given size (at least 1).</summary>
-    /// <remarks>With a size of 1, each call is a write, and ids rise in the order of the calls in all processes.</remarks>
-    public static ValueTask<long> NextIdAsync(
+    /// <summary>Returns the next id of a sequence, and reserves <paramref name="blockSize"/> ids at a time for this process.</summary>
+    /// <remarks>With a block size of 1, each call is a write, and an id is larger than all that any process got before.</remarks>
+    public static Task<long> NextIdAsync(
         this ILoomStore store,
         string key,
         int blockSize,
         CancellationToken cancellationToken = default
-    ) => IdBlocks.NextAsync(Writer.Of(store).Store, key, blockSize, cancellationToken);
+    ) => IdBlocks.NextAsync(Checked(store), key, blockSize, cancellationToken);
 
-    private static ILoomSerializer<T> ValuesOf<T>(ILoomKeys store) => StoreJson.OfPlainKey<T>(Writer.Of(store).Store);
+    private static ILoomSerializer<T> ValuesOf<T>(ILoomKeys store) => StoreJson.OfPlainKey<T>(Checked(store).Unfenced);
 }

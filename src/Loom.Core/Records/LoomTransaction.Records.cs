@@ -7,25 +7,32 @@ namespace Loom;
 // String keys, typed values and maps. The store and the fence of the transaction count, not those of a map.
 public sealed partial class LoomTransaction
 {
-    /// <inheritdoc cref="Get(ReadOnlyMemory{byte})"/>
-    public LoomTransaction Get(string key) => Get(KeyText.Bytes(key));
-
     /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte})"/>
     public ValueTask<KeyValue?> GetAsync(string key) => GetAsync(KeyText.Bytes(key));
 
-    /// <summary>
-    /// Reads a value now; the default of the type if the key is absent. The commit holds only if the key is unchanged.
-    /// Errors are those of <see cref="GetAsync(ReadOnlyMemory{byte})"/>, and UnreadableRecord.
-    /// </summary>
+    /// <summary>Reads a typed value. The transaction commits only if the key is then unchanged, or still absent.</summary>
+    /// <returns>The value, or the default of the type if the key does not exist. Ask for <c>int?</c> to tell that from 0.</returns>
+    /// <exception cref="LoomException">UnreadableRecord, if the stored value is not of this type.</exception>
+    /// <example>
+    /// <code>
+    /// await store.CommitAsync(async t =>
+    /// {
+    ///     if (await t.GetAsync&lt;string&gt;("coupon/7") is not null)
+    ///     {
+    ///         t.Delete("coupon/7");
+    ///         t.Put("gift/ann", 100);
+    ///     }
+    /// });
+    /// </code>
+    /// </example>
     public async ValueTask<T?> GetAsync<T>(string key) =>
         await GetAsync(key).ConfigureAwait(false) is { } pair
             ? StoreJson.OfPlainKey<T>(Reads.Store).Read(key, pair.Value)
             : default;
 
-    /// <summary>
-    /// Reads a record of a map now; the default of the type if the key is absent. The commit holds only if the record
-    /// is unchanged. Errors are those of <see cref="GetAsync(ReadOnlyMemory{byte})"/>, and UnreadableRecord.
-    /// </summary>
+    /// <summary>Reads a record of a map. The transaction commits only if the record is then unchanged, or still absent.</summary>
+    /// <returns>The value, or the default of the type if the map has no such key.</returns>
+    /// <exception cref="LoomException">UnreadableRecord, if the stored value is not of this type.</exception>
     public async ValueTask<TValue?> GetAsync<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
         TKey key
@@ -39,9 +46,33 @@ public sealed partial class LoomTransaction
             : default;
     }
 
+    /// <summary>Reads a typed value with its revision, for example to compare that with an ETag.</summary>
+    /// <returns>The record, or null if the key does not exist.</returns>
+    /// <exception cref="LoomException">UnreadableRecord, if the stored value is not of this type.</exception>
+    public async ValueTask<LoomRecord<string, T>?> GetRecordAsync<T>(string key) =>
+        await GetAsync(key).ConfigureAwait(false) is { } pair
+            ? new(key, StoreJson.OfPlainKey<T>(Reads.Store).Read(key, pair.Value), pair.ModRevision)
+            : null;
+
+    /// <summary>Reads a record of a map with its revision, for example to compare that with an ETag.</summary>
+    /// <returns>The record, or null if the map has no such key.</returns>
+    /// <exception cref="LoomException">UnreadableRecord, if the stored value is not of this type.</exception>
+    public async ValueTask<LoomRecord<TKey, TValue>?> GetRecordAsync<
+        [DynamicallyAccessedMembers(PublicConstructors)] TKey,
+        TValue
+    >(LoomMap<TKey, TValue> map, TKey key)
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        string id = map.Layout.IdOf(key);
+        return await GetAsync(map.Layout.KeyOf(id)).ConfigureAwait(false) is { } pair
+            ? new(key, map.Layout.ReadValue(id, pair), pair.ModRevision)
+            : null;
+    }
+
     /// <summary>
-    /// The same query of a map or an index, through the transaction. The commit holds only if no record that it has
-    /// read has changed, entered or left. Errors are those of <see cref="GetAsync(ReadOnlyMemory{byte})"/>.
+    /// Returns a query of a map or an index that reads through this transaction. The transaction commits only if no
+    /// record that the query has read has then changed, entered or left.
     /// </summary>
     public LoomQuery<TKey, TValue> Query<TKey, TValue>(LoomQuery<TKey, TValue> query)
     {
@@ -49,122 +80,144 @@ public sealed partial class LoomTransaction
         return query.Through(Reader);
     }
 
-    /// <summary>Puts a value, with a lease or without (0). Text and bytes stay as they are, and all else is JSON.</summary>
+    /// <summary>Stores a value when the transaction commits. Text and bytes are stored as they are, and all else as JSON.</summary>
     /// <remarks>
-    /// After a read of the key, or a condition on its revision or value, this is an update. It then keeps the members that
-    /// your type does not know, or the commit fails with OutdatedMap. Any other put replaces the whole value.
+    /// If the function has read the key, the put keeps the JSON properties that your type does not know, so that an older
+    /// version of your application loses nothing of a newer one. Where it cannot, the commit fails with OutdatedMap. A put
+    /// of a key that the function has not read replaces the whole value.
     /// </remarks>
-    public LoomTransaction Put<T>(string key, T value, long lease = 0)
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value. It is serialized now, so later changes of the object are not stored.</param>
+    /// <param name="lease">A lease whose end deletes the key. By default the key stays until it is deleted.</param>
+    /// <example>
+    /// <code>
+    /// await store.CommitAsync(t =>
+    /// {
+    ///     t.Put("users/ann/name", "Ann");
+    ///     t.Put("users/ann/invitation", 4711, TimeSpan.FromDays(7));
+    /// });
+    /// </code>
+    /// </example>
+    public void Put<T>(string key, T value, LeaseId lease = default)
     {
         ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
-        (byte[] name, byte[] next) = (KeyText.Bytes(key), serializer.Write(value));
+        byte[] name = KeyText.Bytes(key);
+        byte[] next = serializer.WriteRecord(value);
         long basis = serializer is IKeepsUnknown ? BasisOf(name) : 0;
-        return basis == 0
-            ? Put(name, next, lease)
-            : Plan(async reader =>
-            {
-                KeyValue? old = await reader.GetAsync(name).ConfigureAwait(false);
-                byte[] whole = Updates.Continues(basis, old) ? serializer.Keep(key, old.Value, next) : next;
-                return new PutOperation(name, whole) { Lease = lease };
-            });
+        if (basis == 0)
+        {
+            Put(name, next, lease);
+            return;
+        }
+
+        Plan(async reader =>
+        {
+            KeyValue? old = await reader.GetAsync(name).ConfigureAwait(false);
+            byte[] whole = Updates.Continues(basis, old) ? serializer.Keep(key, old.Value, next) : next;
+            return new PutOperation(name, whole) { Lease = lease };
+        });
     }
 
-    /// <summary>Deletes a key.</summary>
-    public LoomTransaction Delete(string key) => Delete(KeyRange.Single(key));
+    /// <summary>Stores a value that expires, when the transaction commits. Its time to live (TTL) counts from the commit.</summary>
+    /// <inheritdoc cref="LoomStoreExtensions.PutAsync{T}(ILoomKeys, string, T, TimeSpan, CancellationToken)" path="/remarks"/>
+    public void Put<T>(string key, T value, TimeSpan timeToLive) => Put(key, value, LeaseFor("", timeToLive));
 
-    /// <summary>Changes a value, and returns the new one. The key keeps its time to live.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="update">
-    /// Gets the value, or the default of the type if the key is missing. Returns the new value, or null to delete the key.
-    /// Its exception fails the whole transaction, also if the caller catches it.
-    /// </param>
-    public ValueTask<T?> UpdateAsync<T>(string key, Func<T?, T?> update) =>
-        UpdateAsync(key, update, StoreJson.OfPlainKey<T>(Reads.Store));
-
-    /// <summary>Changes a record of a map with its index entries, and returns the new value. The record keeps its time to live.</summary>
-    /// <param name="map">The map.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="update">As for a key outside of a map.</param>
-    /// <exception cref="LoomException">UniqueViolation or OutdatedMap. The whole transaction fails with it.</exception>
-    public ValueTask<TValue?> UpdateAsync<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
-        LoomMap<TKey, TValue> map,
-        TKey key,
-        Func<TValue?, TValue?> update
-    )
-        where TKey : notnull
-    {
-        ArgumentNullException.ThrowIfNull(map);
-        return UpdateAsync(map.Layout, map.Layout.IdOf(key), update);
-    }
-
-    /// <summary>Puts a record of a map with its index entries, with a lease or without (0).</summary>
+    /// <summary>Stores a record of a map, with its index entries, when the transaction commits.</summary>
     /// <remarks>
-    /// The transaction reads the old record by itself. If that gives UniqueViolation or OutdatedMap, the function's next
-    /// read and the commit fail with it. After your own read of the record, this is an update, and keeps the members that
-    /// your type does not know. Any other put replaces the whole record.
+    /// The transaction reads the old record by itself, to find its index entries. If that ends in UniqueViolation or
+    /// OutdatedMap, the function's next read and the commit fail with that error. If your function has read the record,
+    /// the put keeps the JSON properties that your type does not know. Otherwise it replaces the whole record.
     /// </remarks>
-    public LoomTransaction Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+    /// <param name="map">The map.</param>
+    /// <param name="key">The key of the record.</param>
+    /// <param name="value">The value. It is serialized now, so later changes of the object are not stored.</param>
+    /// <param name="lease">A lease whose end deletes the record. By default the record stays until it is deleted.</param>
+    public void Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
         TKey key,
         TValue value,
-        long lease = 0
+        LeaseId lease = default
     )
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
         string id = map.Layout.IdOf(key);
-        return Write(map.Layout, id, map.Layout.Prepare(id, value, BasisOf(map.Layout.KeyOf(id))), lease);
+        Write(map.Layout, id, map.Layout.Prepare(id, value, BasisOf(map.Layout.KeyOf(id))), lease);
     }
 
-    /// <summary>Deletes a record of a map with its index entries. Errors come as for a put.</summary>
-    public LoomTransaction Delete<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+    /// <summary>
+    /// Stores a record of a map that expires together with its index entries, when the transaction commits. Its time to
+    /// live (TTL) counts from the commit.
+    /// </summary>
+    /// <inheritdoc cref="LoomStoreExtensions.PutAsync{T}(ILoomKeys, string, T, TimeSpan, CancellationToken)" path="/remarks"/>
+    public void Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        LoomMap<TKey, TValue> map,
+        TKey key,
+        TValue value,
+        TimeSpan timeToLive
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        Put(map, key, value, LeaseFor(map.Name, timeToLive));
+    }
+
+    /// <inheritdoc cref="Delete(ReadOnlyMemory{byte})"/>
+    public void Delete(string key) => Delete(KeyRange.Single(key));
+
+    /// <summary>Deletes a record of a map, with its index entries, when the transaction commits.</summary>
+    public void Delete<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
         TKey key
     )
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
-        return Write(map.Layout, map.Layout.IdOf(key), null, 0);
+        Write(map.Layout, map.Layout.IdOf(key), null, LeaseId.None);
     }
 
-    /// <summary>
-    /// Puts a record of a map, and adds the condition that the record has the expected revision (0: it is missing).
-    /// Check <see cref="TransactionResult.Succeeded"/>. Call it before <see cref="Otherwise"/>.
-    /// </summary>
-    public LoomTransaction PutIfUnchanged<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+    /// <summary>Reads a value, and stores what a function makes of it. The key keeps its time to live.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="update">
+    /// Gets the value, or the default of the type if the key does not exist. Returns the new value, or null to delete the
+    /// key. Its exception fails the whole transaction, also if you catch it.
+    /// </param>
+    /// <returns>The new value.</returns>
+    public Task<T?> UpdateAsync<T>(string key, Func<T?, T?> update)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
+        byte[] bytes = KeyText.Bytes(key);
+        return Reads.PlanAsync(at => Updates.OfKeyAsync(Reader with { At = at }, bytes, update, serializer)).AsTask();
+    }
+
+    /// <summary>Reads a record of a map, and stores what a function makes of it. The record keeps its time to live.</summary>
+    /// <param name="map">The map.</param>
+    /// <param name="key">The key of the record.</param>
+    /// <param name="update">
+    /// Gets the value, or the default of the type if the map has no such key. Returns the new value, or null to delete
+    /// the record. Its exception fails the whole transaction, also if you catch it.
+    /// </param>
+    /// <returns>The new value.</returns>
+    /// <exception cref="LoomException">UniqueViolation or OutdatedMap. The whole transaction fails with it.</exception>
+    public Task<TValue?> UpdateAsync<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
         TKey key,
-        TValue value,
-        Revision expected
+        Func<TValue?, TValue?> update
     )
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
-        return When(Conditions.ModRevision(map.Layout.KeyOf(map.Layout.IdOf(key))) == expected).Put(map, key, value);
+        ArgumentNullException.ThrowIfNull(update);
+        string id = map.Layout.IdOf(key);
+        return Reads.PlanAsync(at => Updates.OfRecordAsync(Reader with { At = at }, map.Layout, id, update)).AsTask();
     }
 
     /// <summary>Adds a write that must read first. The run keeps its error and waits for its end, so no caller needs to.</summary>
     internal Task PlanAsync(Func<Reader, ValueTask<Operation>> write) =>
         Reads.PlanAsync<bool>(async at => (await write(Reader with { At = at }).ConfigureAwait(false), true)).AsTask();
 
-    internal ValueTask<T?> UpdateAsync<T>(string key, Func<T?, T?> update, ILoomSerializer<T> serializer)
-    {
-        ArgumentNullException.ThrowIfNull(update);
-        byte[] bytes = KeyText.Bytes(key);
-        return Reads.PlanAsync(at => Updates.OfKeyAsync(Reader with { At = at }, bytes, update, serializer));
-    }
-
-    internal ValueTask<TValue?> UpdateAsync<TKey, TValue>(
-        MapLayout<TKey, TValue> map,
-        string id,
-        Func<TValue?, TValue?> update
-    )
-    {
-        ArgumentNullException.ThrowIfNull(update);
-        return Reads.PlanAsync(at => Updates.OfRecordAsync(Reader with { At = at }, map, id, update));
-    }
-
-    private LoomTransaction Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, long lease) =>
+    private void Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, LeaseId lease) =>
         Plan(async reader =>
         {
             if (map.IsPlain && await reader.GetAsync(map.CheckedKey).ConfigureAwait(false) is null)
@@ -179,32 +232,14 @@ public sealed partial class LoomTransaction
             return await seen.ReplaceAsync(next, lease).ConfigureAwait(false);
         });
 
-    private LoomTransaction Plan(Func<Reader, ValueTask<Operation>> write)
-    {
-        _ = PlanAsync(write);
-        return this;
-    }
+    private void Plan(Func<Reader, ValueTask<Operation>> write) => _ = PlanAsync(write);
 
-    /// <summary>The revision of a key that the function has seen, by a condition or by a read. 0: a put is blind.</summary>
+    /// <summary>The revision at which the function has read a key. It is 0 if a put of that key replaces it unseen.</summary>
     private long BasisOf(byte[] key)
     {
-        KeyRange range = KeyRange.Single(key);
         lock (Reads.Gate)
         {
-            Compare? unchanged = compares.Find(one =>
-                !otherwise
-                && one.Range == range
-                && one
-                    is { Operator: CompareOperator.Equal, Target: CompareTarget.Value }
-                        or {
-                            Operator: CompareOperator.Equal,
-                            Target: CompareTarget.Mod or CompareTarget.Version,
-                            Number: > 0
-                        }
-            );
-            return unchanged is null ? Math.Max(0, Reads.Set.RevisionOf(range))
-                : unchanged.Target == CompareTarget.Mod ? unchanged.Number
-                : Updates.AnyRevision;
+            return Math.Max(0, Reads.Set.RevisionOf(KeyRange.Single(key)));
         }
     }
 }

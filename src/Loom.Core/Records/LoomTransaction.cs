@@ -4,103 +4,90 @@ using Loom.Store.Transactions;
 namespace Loom;
 
 /// <summary>
-/// Collects conditions and operations of a transaction in reading order: When…, then operations, then Otherwise() and
-/// the other branch. It also reads. <c>CommitAsync</c>, <c>CompleteAsync</c> and <c>HeartbeatAsync</c> give one to
-/// each run of their function.
+/// Reads and writes inside the function that you pass to <c>CommitAsync</c>. Reads return data at once, all from one
+/// revision, and see the function's own writes. Writes are collected, and applied together when the function returns,
+/// but only if nothing that it has read has changed. Otherwise the function runs again with a new transaction.
 /// </summary>
+/// <remarks>
+/// A function may read up to 10,000 keys and ranges, and fails with <see cref="LoomErrorCode.TooManyOperations"/> beyond
+/// that. After the function has returned, every method throws <see cref="InvalidOperationException"/>. To abort the
+/// transaction, throw an exception.
+/// </remarks>
 public sealed partial class LoomTransaction
 {
-    private readonly List<Compare> compares = [];
-    private readonly List<Operation> success = [];
-    private readonly List<Operation> failure = [];
-    private bool otherwise;
-
-    internal LoomTransaction(TransactionReads reads) => (Reads, reads.Writes) = (reads, success);
+    internal LoomTransaction(TransactionReads reads) => Reads = reads;
 
     internal TransactionReads Reads { get; }
 
     /// <summary>A write depends on the date, and the store did not know the date of the cluster yet. The function then runs once more.</summary>
     internal bool LacksDate { get; set; }
 
+    /// <summary>The leases that its puts with a time to live need, or null if it has no such put.</summary>
+    internal PendingLeases? Leases { get; private set; }
+
     internal Reader Reader => new(Reads.Store, Reads);
 
-    /// <summary>Adds a condition; all must hold. The store checks it against the state before the transaction.</summary>
-    /// <exception cref="InvalidOperationException"><see cref="Otherwise"/> was called before.</exception>
-    public LoomTransaction When(Compare compare) =>
-        otherwise ? throw TransactionErrors.ConditionAfterOtherwise() : Append(compares, compare);
-
-    /// <summary>Operations from here on run when a condition does not hold. Reads see only the writes of this branch.</summary>
-    public LoomTransaction Otherwise()
-    {
-        lock (Reads.Gate)
-        {
-            (otherwise, Reads.Writes) = (true, failure);
-            return this;
-        }
-    }
-
-    /// <summary>Puts a value.</summary>
-    public LoomTransaction Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, long lease = 0) =>
+    /// <summary>Stores bytes under a key when the transaction commits.</summary>
+    /// <param name="key">The key. It must not be empty.</param>
+    /// <param name="value">The value. Do not change its bytes until the commit has returned.</param>
+    /// <param name="lease">A lease whose end deletes the key. By default the key stays until it is deleted.</param>
+    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, LeaseId lease = default) =>
         Add(new PutOperation(key, value) { Lease = lease });
 
-    /// <summary>Deletes a key.</summary>
-    public LoomTransaction Delete(ReadOnlyMemory<byte> key) => Delete(KeyRange.Single(key));
+    /// <summary>Deletes a key when the transaction commits. A key that does not exist is no error.</summary>
+    public void Delete(ReadOnlyMemory<byte> key) => Delete(KeyRange.Single(key));
 
-    /// <summary>Deletes a range.</summary>
-    public LoomTransaction Delete(KeyRange range) => Add(new DeleteOperation(range));
+    /// <summary>Deletes all keys of a range when the transaction commits.</summary>
+    public void Delete(KeyRange range) => Add(new DeleteOperation(range));
 
-    /// <summary>Reads a key when the transaction is applied, into <see cref="TransactionResult.Results"/>.</summary>
-    public LoomTransaction Get(ReadOnlyMemory<byte> key) =>
-        Add(new RangeOperation(new RangeQuery(KeyRange.Single(key))));
-
-    /// <summary>Reads a range when the transaction is applied, into <see cref="TransactionResult.Results"/>.</summary>
-    public LoomTransaction Range(RangeQuery query) => Add(new RangeOperation(query));
-
-    /// <summary>Reads a key now. The commit holds only if the key is unchanged, or still absent.</summary>
-    /// <returns>Null: it is absent. A pair that this transaction has put has the revision <see cref="long.MaxValue"/>.</returns>
-    /// <exception cref="InvalidOperationException">The function has returned.</exception>
-    /// <exception cref="LoomException">TooManyOperations: the function has read more than 10,000 keys and ranges.</exception>
+    /// <summary>Reads a key with its bytes. The transaction commits only if the key is then unchanged, or still absent.</summary>
+    /// <returns>
+    /// The key and its value, or null if the key does not exist. A key that this transaction has put has no revision
+    /// yet, and shows <see cref="long.MaxValue"/>. If it was put with a time to live, its lease is a placeholder that is
+    /// valid only inside this transaction.
+    /// </returns>
     public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key) => Reader.GetAsync(key);
 
-    /// <summary>Reads a range now. The commit holds only if no key of it has changed, entered or left.</summary>
+    /// <summary>Reads a range. The transaction commits only if no key of it has then changed, entered or left.</summary>
     /// <param name="query">
-    /// Sorted by key, and without filters by revision. With a limit, the transaction reads and protects one key more.
-    /// <see cref="RangeResult.TotalCount"/> is then at most the limit plus one.
+    /// It must be sorted by key, and have no filters by revision. With a limit, the transaction reads and protects one key
+    /// more, and <see cref="RangeResult.TotalCount"/> is at most the limit plus one.
     /// </param>
-    /// <exception cref="InvalidOperationException">The function has returned.</exception>
-    /// <exception cref="LoomException">TooManyOperations: the function has read more than 10,000 keys and ranges.</exception>
     public ValueTask<RangeResult> RangeAsync(RangeQuery query)
     {
         ArgumentNullException.ThrowIfNull(query);
         return Reads.RangeAsync(Reads.Store, query);
     }
 
-    /// <summary>Nests a transaction.</summary>
-    public LoomTransaction Nested(Transaction transaction) => Add(new NestedOperation(transaction));
-
-    /// <summary>Adds any operation.</summary>
-    public LoomTransaction Add(Operation operation) => Append(otherwise ? failure : success, operation);
-
-    /// <summary>Adds a write, and drops the earlier ones that it replaces. For a caller that needs no results.</summary>
-    internal void Fold(Operation write)
-    {
-        lock (Reads.Gate)
-        {
-            Operation[] all = success.Count == 0 ? [write] : LastWrites.Flat([.. success, write]);
-            success.Clear();
-            success.AddRange(all);
-        }
-    }
-
-    internal Transaction Build() => new(compares.ToArray(), success.ToArray(), failure.ToArray());
-
-    private LoomTransaction Append<T>(List<T> list, T item)
+    /// <summary>Adds a write. It may be a nested transaction with conditions of its own.</summary>
+    internal void Add(Operation write)
     {
         lock (Reads.Gate)
         {
             Reads.ThrowIfEnded();
-            list.Add(item);
-            return this;
+            Reads.Writes.Add(write);
+        }
+    }
+
+    /// <summary>Adds a write, and drops the earlier ones that it replaces, so that many updates of a key stay one write.</summary>
+    internal void Fold(Operation write)
+    {
+        lock (Reads.Gate)
+        {
+            List<Operation> writes = Reads.Writes;
+            Operation[] all = writes.Count == 0 ? [write] : LastWrites.Flat([.. writes, write]);
+            writes.Clear();
+            writes.AddRange(all);
+        }
+    }
+
+    private LeaseId LeaseFor(string map, TimeSpan timeToLive)
+    {
+        lock (Reads.Gate)
+        {
+            Reads.ThrowIfEnded();
+            Leases ??= new PendingLeases();
+            return Leases.Add(map, timeToLive);
         }
     }
 }

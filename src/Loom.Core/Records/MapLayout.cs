@@ -39,7 +39,7 @@ internal sealed class MapLayout<TKey, TValue>
 
         (Name, Keys, format, RecordPrefix) = (name, keys, new(serializer), name + "/r/");
         (DefinitionKey, CheckedKey) = (KeyText.Bytes(name + "/.definition"), KeyText.Bytes(name + "/.checked"));
-        Timeout = options.Timeout;
+        Timeout = options.ContentionTimeout;
         this.readKey = readKey;
     }
 
@@ -148,10 +148,14 @@ internal sealed class MapLayout<TKey, TValue>
 
     /// <summary>Takes all that a write needs from a value, so that the caller may change the object afterwards.</summary>
     public NewRecord Prepare(string id, TValue value, long basis = 0) =>
-        new(format.Serializer.Write(value), [.. IndexesForWrite().Select(index => index.EntriesOf(id, value))], basis);
+        new(
+            format.Serializer.WriteRecord(value),
+            [.. IndexesForWrite().Select(index => index.EntriesOf(id, value))],
+            basis
+        );
 
     /// <summary>The write of the record alone. Null deletes it. A blind write has not read the old record.</summary>
-    public Operation WriteOf(string id, NewRecord? next, long lease, KeyValue? old = null) =>
+    public Operation WriteOf(string id, NewRecord? next, LeaseId lease, KeyValue? old = null) =>
         next is null
             ? new DeleteOperation(KeyRange.Single(KeyOf(id)))
             : new PutOperation(KeyOf(id), format.Write(RecordPrefix + id, next, old)) { Lease = lease };

@@ -1,4 +1,3 @@
-using Loom.Store.Model;
 using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Records;
@@ -11,30 +10,30 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     /// <summary>A write needs no look at the old record while the map has neither an index nor a version.</summary>
     private bool IsBlind => map.IsPlain && !map.WasChecked;
 
-    public async ValueTask<Revision> PutAsync(string id, TValue value, long lease, CancellationToken ct)
+    public async Task<Revision> PutAsync(string id, TValue value, LeaseId lease, CancellationToken ct)
     {
         NewRecord next = map.Prepare(id, value);
-        using KeyOrder.Turn turn = Join(id);
-        return await PutAsync(turn, id, next, lease, ct).ConfigureAwait(false);
+        writer.ThrowIfInTransaction();
+        return await PutAsync(id, next, lease, ct).ConfigureAwait(false);
     }
 
-    public async ValueTask<Revision> PutAsync(string id, TValue value, TimeSpan timeToLive, CancellationToken ct)
+    public async Task<Revision> PutAsync(string id, TValue value, TimeSpan timeToLive, CancellationToken ct)
     {
         NewRecord next = map.Prepare(id, value);
-        using KeyOrder.Turn turn = Join(id);
+        writer.ThrowIfInTransaction();
         return await SharedLeases
-            .WriteAsync(writer.Store, map.Name, timeToLive, lease => PutAsync(turn, id, next, lease, ct), ct)
+            .WriteAsync(writer.Store, map.Name, timeToLive, lease => PutAsync(id, next, lease, ct), ct)
             .ConfigureAwait(false);
     }
 
-    public async ValueTask<Revision?> TryPutAsync(string id, TValue value, Revision expected, CancellationToken ct)
+    public async Task<Revision?> TryPutAsync(string id, TValue value, Revision expected, CancellationToken ct)
     {
         NewRecord next = map.Prepare(id, value, expected.Number);
-        (long old, Revision at) = await ReplaceAsync(null, id, next, 0, expected, ct).ConfigureAwait(false);
+        (long old, Revision at) = await ReplaceAsync(id, next, LeaseId.None, expected, ct).ConfigureAwait(false);
         return old == expected.Number ? at : null;
     }
 
-    public async ValueTask<TValue?> UpdateAsync(string id, Func<TValue?, TValue?> update, CancellationToken ct)
+    public async Task<TValue?> UpdateAsync(string id, Func<TValue?, TValue?> update, CancellationToken ct)
     {
         ArgumentNullException.ThrowIfNull(update);
         return await UpdateQueue
@@ -42,13 +41,17 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             .ConfigureAwait(false);
     }
 
-    public async ValueTask<bool> DeleteAsync(string id, CancellationToken ct)
+    public async Task<bool> DeleteAsync(string id, CancellationToken ct)
     {
-        using KeyOrder.Turn turn = Join(id);
+        writer.ThrowIfInTransaction();
         if (IsBlind)
         {
-            Transaction delete = new([Missing(map.CheckedKey), Exists(map.KeyOf(id))], [map.WriteOf(id, null, 0)], []);
-            if ((await SendBlindAsync(turn, id, delete, ct).ConfigureAwait(false)).Succeeded)
+            Transaction delete = new(
+                [Missing(map.CheckedKey), Exists(map.KeyOf(id))],
+                [map.WriteOf(id, null, LeaseId.None)],
+                []
+            );
+            if ((await writer.Keys.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded)
             {
                 return true;
             }
@@ -60,11 +63,11 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             }
         }
 
-        return (await ReplaceAsync(turn, id, null, 0, null, ct).ConfigureAwait(false)).Old != 0;
+        return (await ReplaceAsync(id, null, LeaseId.None, null, ct).ConfigureAwait(false)).Old != 0;
     }
 
     /// <summary>Changes the definition of the map. The decision is empty if there is nothing to write.</summary>
-    public async ValueTask DefineAsync(
+    public async Task DefineAsync(
         Func<SeenDefinition<TKey, TValue>, Reader, ValueTask<Operation[]>> decide,
         CancellationToken ct
     )
@@ -82,31 +85,12 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         }
     }
 
-    private KeyOrder.Turn Join(string id) => writer.Order.Join(map.RecordPrefix + id);
-
-    /// <summary>
-    /// Later blind writes need not wait for the response. If this one finds a definition, so do they, and then each waits
-    /// for the end of the one before it.
-    /// </summary>
-    private ValueTask<TransactionResult> SendBlindAsync(
-        KeyOrder.Turn turn,
-        string id,
-        Transaction write,
-        CancellationToken ct
-    ) => WriteOrder.SendAsync(writer, turn, map.RecordPrefix + id, () => writer.Keys.TransactAsync(write, ct), ct);
-
-    private async ValueTask<Revision> PutAsync(
-        KeyOrder.Turn turn,
-        string id,
-        NewRecord next,
-        long lease,
-        CancellationToken ct
-    )
+    private async Task<Revision> PutAsync(string id, NewRecord next, LeaseId lease, CancellationToken ct)
     {
         if (IsBlind)
         {
             Transaction put = new([Missing(map.CheckedKey)], [map.WriteOf(id, next, lease)], []);
-            if (await SendBlindAsync(turn, id, put, ct).ConfigureAwait(false) is { Succeeded: true } result)
+            if (await writer.Keys.TransactAsync(put, ct).ConfigureAwait(false) is { Succeeded: true } result)
             {
                 return result.Revision;
             }
@@ -114,22 +98,21 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             map.WasChecked = true;
         }
 
-        return (await ReplaceAsync(turn, id, next, lease, null, ct).ConfigureAwait(false)).At;
+        return (await ReplaceAsync(id, next, lease, null, ct).ConfigureAwait(false)).At;
     }
 
     /// <summary>Puts or deletes a record with its index entries, unless it has another revision than the expected one.</summary>
     /// <returns>The revision that the record had (0: it was missing), and that of the write.</returns>
     private async ValueTask<(long Old, Revision At)> ReplaceAsync(
-        KeyOrder.Turn? turn,
         string id,
         NewRecord? next,
-        long lease,
+        LeaseId lease,
         Revision? expected,
         CancellationToken ct
     )
     {
         long old = 0;
-        TransactionResult result = await (writer.Loop with { Key = map.RecordPrefix + id, Turn = turn })
+        TransactionResult result = await (writer.Loop with { Key = map.RecordPrefix + id })
             .RunAsync(ReplaceInAsync, ct)
             .ConfigureAwait(false);
         return (old, result.Revision);

@@ -27,7 +27,7 @@ internal readonly record struct PageCursor(Revision Revision, ReadOnlyMemory<byt
         }
 
         throw new ArgumentException(
-            "The cursor does not belong to this query. Pass LoomPage.Next of the same query, or null for the first page.",
+            "The cursor does not belong to this query. Pass LoomPage.NextCursor of the same query, or null for the first page.",
             nameof(cursor)
         );
     }

@@ -20,17 +20,17 @@ internal sealed class PerUser<
 
     public T Of(ILoomStore store)
     {
-        if (store is not IStoreView { IsView: true } view)
+        if (!store.IsView)
         {
-            object process = store.Shared();
+            object process = store.Shared;
             return ofProcesses.TryGetValue(process, out T? known)
                 ? known
                 : ofProcesses.GetValue(process, _ => create());
         }
 
         // A caller that this replica does not know shares nothing. The store checks each of its writes.
-        return view.FindUser() is var (name, rights)
-            ? ofReplicas.GetValue(view.Shared, static _ => new Users()).Get(name, rights, create)
+        return store.FindUser() is var (name, rights)
+            ? ofReplicas.GetValue(store.Shared, static _ => new Users()).Get(name, rights, create)
             : create();
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using Loom.Store.Model;
 using static Loom.LowLevel.Conditions;
 
@@ -7,6 +8,7 @@ namespace Loom.Store.Records;
 /// <summary>Records outside of a map: one key, and the serializer's bytes as its value.</summary>
 internal static class PlainRecords
 {
+    private const int FirstListStep = 256;
     private const int KeyBufferBytes = 512;
     private const int KeptValueBytes = 64 << 10;
 
@@ -18,12 +20,6 @@ internal static class PlainRecords
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(key);
-        if (TransactionReads.OfDecorator(store) is not null)
-        {
-            KeyValue? pair = store.Get(key);
-            revision = pair?.ModRevision ?? default;
-            return pair is null ? default : serializer.Read(key, pair.Value);
-        }
 
         // Taken away while they are used: the serializer is the caller's code, and may read, too.
         Buffers buffers = spare ?? new Buffers();
@@ -61,7 +57,26 @@ internal static class PlainRecords
             ? new(key, serializer.Read(key, pair.Value), pair.ModRevision)
             : null;
 
-    public static async ValueTask<Revision> PutAsync(
+    public static async IAsyncEnumerable<LoomRecord<string, T>> ListAsync<T>(
+        ILoomStore store,
+        KeyRange range,
+        ILoomSerializer<T> serializer,
+        [EnumeratorCancellation] CancellationToken ct
+    )
+    {
+        // All steps read the revision of the barrier. Inside a transaction, that is the transaction's own.
+        StoreHistory history = store.History;
+        Revision at = await store.ReadBarrierAsync(ct).ConfigureAwait(false);
+        RangeQuery first = new(range) { Revision = at, Limit = FirstListStep };
+        await foreach (KeyValue pair in Scan.PairsAsync(new Reader(store), first, ct).ConfigureAwait(false))
+        {
+            history.ThrowIfEnded();
+            string key = KeyText.Of(pair.Key);
+            yield return new(key, serializer.Read(key, pair.Value), pair.ModRevision);
+        }
+    }
+
+    public static async Task<Revision> PutAsync(
         Writer writer,
         string key,
         byte[] value,
@@ -70,34 +85,20 @@ internal static class PlainRecords
     )
     {
         byte[] bytes = KeyText.Bytes(key);
-        using KeyOrder.Turn turn = writer.Order.Join(key);
+        writer.ThrowIfInTransaction();
         return await SharedLeases
-            .WriteAsync(
-                writer.Store,
-                "",
-                timeToLive,
-                id => WriteOrder.SendAsync(writer, turn, key, () => writer.Keys.PutAsync(bytes, value, id, ct), ct),
-                ct
-            )
-            .ConfigureAwait(false);
-    }
-
-    public static async ValueTask<bool> DeleteAsync(Writer writer, string key, CancellationToken ct)
-    {
-        byte[] bytes = KeyText.Bytes(key);
-        return await writer
-            .Order.SendAsync(writer, key, () => DeleteAsync(writer, bytes, ct), ct)
+            .WriteAsync(writer.Store, "", timeToLive, lease => writer.Keys.PutAsync(bytes, value, lease, ct), ct)
             .ConfigureAwait(false);
     }
 
     /// <summary>The condition tells whether the key was there. Unlike a count, it survives a retry (P2).</summary>
-    public static async ValueTask<bool> DeleteAsync(Writer writer, ReadOnlyMemory<byte> key, CancellationToken ct)
+    public static async Task<bool> DeleteAsync(Writer writer, ReadOnlyMemory<byte> key, CancellationToken ct)
     {
         Transaction delete = new([Exists(key)], [new DeleteOperation(KeyRange.Single(key))], []);
         return (await writer.Keys.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded;
     }
 
-    public static async ValueTask<T?> UpdateAsync<T>(
+    public static async Task<T?> UpdateAsync<T>(
         Writer writer,
         string key,
         Func<T?, T?> update,
@@ -112,15 +113,8 @@ internal static class PlainRecords
             .ConfigureAwait(false);
     }
 
-    public static async ValueTask<long> AddAsync(Writer writer, string key, long amount, CancellationToken ct)
+    public static async Task<long> IncrementAsync(Writer writer, string key, long amount, CancellationToken ct)
     {
-        // A decorator may change values, or make a put of its own of this one. That would overwrite the number.
-        if (writer.Store is not IStoreView)
-        {
-            return await UpdateAsync(writer, key, old => checked(old + amount), Number.Instance, ct)
-                .ConfigureAwait(false);
-        }
-
         Transaction add = new(
             [],
             [new PutOperation(KeyText.Bytes(key), StoredNumber.Write(amount)) { Adds = true }],
@@ -128,11 +122,7 @@ internal static class PlainRecords
         );
         try
         {
-            return (
-                await writer
-                    .Order.AddAsync(writer, key, () => writer.Keys.TransactAsync(add, ct), ct)
-                    .ConfigureAwait(false)
-            ).Sum;
+            return (await writer.Keys.TransactAsync(add, ct).ConfigureAwait(false)).Sum;
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.UnreadableRecord)
         {
@@ -149,15 +139,5 @@ internal static class PlainRecords
         public byte[] Key { get; } = new byte[KeyBufferBytes];
 
         public ArrayBufferWriter<byte> Value { get; } = new();
-    }
-
-    private sealed class Number : ILoomSerializer<long>
-    {
-        public static readonly Number Instance = new();
-
-        public byte[] Serialize(long value) => StoredNumber.Write(value);
-
-        public long Deserialize(ReadOnlyMemory<byte> bytes) =>
-            StoredNumber.Read(bytes.Span) ?? throw new FormatException("It is no decimal number");
     }
 }

@@ -4,37 +4,38 @@ namespace Loom.Store.Records;
 
 /// <summary>Where typed reads go: to the store, or through a transaction on it.</summary>
 /// <param name="Store">The store.</param>
-/// <param name="Transaction">Null: the reads belong to none, or to the one whose function is the caller.</param>
+/// <param name="Transaction">If it is null, the store itself finds out whether the function of a transaction is the caller.</param>
 /// <param name="At">For the reads of a write in a transaction: the place of that write.</param>
 internal readonly record struct Reader(ILoomStore Store, TransactionReads? Transaction = null, ReadPosition? At = null)
 {
-    private TransactionReads? Run => Transaction ?? TransactionReads.OfDecorator(Store);
-
     /// <summary>Reads the replica in this process.</summary>
     /// <exception cref="InvalidOperationException">The store is a client.</exception>
     public KeyValue? GetNow(ReadOnlyMemory<byte> key) =>
         Store is not ILoomLocalStore local ? throw TypedErrors.NoReplica()
-        : Run is { } run ? FirstOf(run.RangeNow(local, KeyRange.Single(key)))
+        : Transaction is { } run ? FirstOf(run.RangeNow(local, KeyRange.Single(key)))
         : local.Get(key);
 
     /// <summary>A transaction ignores the consistency: its commit finds a stale read out.</summary>
     public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, ReadConsistency consistency, CancellationToken ct) =>
-        Run is null ? Store.GetAsync(key, consistency, ct) : GetAsync(key);
+        Transaction is null ? Store.GetAsync(key, consistency, ct) : GetAsync(key);
 
     /// <summary>For a transaction, which has its own consistency and token.</summary>
     public async ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key) =>
-        FirstOf(await Run!.RangeAsync(Store, KeyRange.Single(key), At).ConfigureAwait(false));
+        FirstOf(await Transaction!.RangeAsync(Store, KeyRange.Single(key), At).ConfigureAwait(false));
 
     /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte}, ReadConsistency, CancellationToken)"/>
     public ValueTask<RangeResult> RangeAsync(RangeQuery query, ReadConsistency consistency, CancellationToken ct) =>
-        Run is { } run ? run.RangeAsync(Store, query, At) : Store.RangeAsync(query, consistency, ct);
+        Transaction is { } run ? run.RangeAsync(Store, query, At) : Store.RangeAsync(query, consistency, ct);
 
     /// <inheritdoc cref="RangeBatch.ReadAsync"/>
     public ValueTask<RangeResult[]> RangesAsync(
         RangeQuery[] queries,
         ReadConsistency consistency,
         CancellationToken ct
-    ) => Run is { } run ? run.RangesAsync(Store, queries, At) : RangeBatch.ReadAsync(Store, queries, consistency, ct);
+    ) =>
+        Transaction is { } run
+            ? run.RangesAsync(Store, queries, At)
+            : RangeBatch.ReadAsync(Store, queries, consistency, ct);
 
     /// <summary>The pair of each key, or null, at a revision that this store has (0: that of the transaction).</summary>
     public async ValueTask<KeyValue?[]> GetManyAsync(
@@ -50,20 +51,11 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     /// <summary>Whether a key has this prefix, in a transaction.</summary>
     public async ValueTask<bool> HasAnyAsync(string prefix) =>
         FirstOf(
-            await Run!
+            await Transaction!
                 .RangeAsync(Store, new(KeyText.Prefix(prefix)) { Limit = 1, KeysOnly = true }, At)
                 .ConfigureAwait(false)
         )
             is not null;
-
-    /// <summary>
-    /// The consistency for a read whose revision must be as fresh for all these keys (G7, a read waits only for its keys).
-    /// A decorator may change keys, and cannot see a scope. So there the read waits for all keys.
-    /// </summary>
-    public ReadConsistency Cover(ReadConsistency consistency, KeyRange[] scope) =>
-        !consistency.IsLinearizable ? consistency
-        : Store is IStoreView ? consistency with { Scope = scope }
-        : ReadConsistency.WholeStore;
 
     private static KeyValue? FirstOf(RangeResult read) => read.KeyValues is [{ } pair, ..] ? pair : null;
 }

@@ -19,7 +19,7 @@ internal static class Scan
         [EnumeratorCancellation] CancellationToken ct
     )
     {
-        Model.StoreHistory history = reader.Store.History();
+        Model.StoreHistory history = reader.Store.History;
         for (RangeQuery? next = query; next is not null; )
         {
             RangeResult step = (await StepAsync(reader, next, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0];

@@ -61,7 +61,7 @@ internal sealed class SeenRecord<TKey, TValue>
     /// <summary>The revision of the record; 0: it is missing.</summary>
     public long Revision => pair?.ModRevision.Number ?? 0;
 
-    public long Lease => pair?.Lease ?? 0;
+    public LeaseId Lease => new LeaseId(pair?.Lease.Number ?? 0);
 
     /// <summary>The value; the default of the type if the record is missing.</summary>
     public TValue? Value
@@ -75,7 +75,7 @@ internal sealed class SeenRecord<TKey, TValue>
 
     /// <summary>Gives the record this value and lease, with all changes of its indexes. Null deletes the record.</summary>
     /// <exception cref="LoomException">UniqueViolation or OutdatedMap, by what the transaction has read.</exception>
-    public async ValueTask<Operation> ReplaceAsync(NewRecord? next, long lease)
+    public async ValueTask<Operation> ReplaceAsync(NewRecord? next, LeaseId lease)
     {
         string[][] wanted = next?.Entries ?? [.. indexes.Select(_ => Array.Empty<string>())];
         RequireFew(wanted);
@@ -164,7 +164,7 @@ internal sealed class SeenRecord<TKey, TValue>
     /// Reads the entries together, so that the commit protects them. An entry that the write relies on must still be there
     /// then, and a rebuild may delete one that is stale now.
     /// </summary>
-    private async ValueTask AddWritesAsync(List<IndexEntry> changes, long lease, List<Operation> writes)
+    private async ValueTask AddWritesAsync(List<IndexEntry> changes, LeaseId lease, List<Operation> writes)
     {
         if (changes.Count == 0)
         {

@@ -32,10 +32,14 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
             SortOrder = IsDescending ? SortOrder.Descend : SortOrder.None,
         };
 
+    /// <summary>A read by a lease waits only for its own keys (G7), and the revision must be as fresh for all later steps.</summary>
+    private ReadConsistency ForScope(ReadConsistency consistency) =>
+        consistency.IsLinearizable ? consistency with { Scope = Scope } : consistency;
+
     /// <summary>Reads the first step, and the definition of an index with it. The result has the revision of all steps.</summary>
     public async ValueTask<RangeResult> BeginAsync(RangeQuery first, CancellationToken ct)
     {
-        ReadConsistency consistency = At.Number > 0 ? ReadConsistency.AtLeast(At) : Reader.Cover(Consistency, Scope);
+        ReadConsistency consistency = At.Number > 0 ? ReadConsistency.AtLeast(At) : ForScope(Consistency);
         RangeQuery[] definition = Index is null ? [] : [new(KeyRange.Single(Map.DefinitionKey)) { Revision = At }];
         RangeResult[] read = await Scan.StepAsync(Reader, first, definition, consistency, ct).ConfigureAwait(false);
         Revision at = At.Number > 0 ? At : read[0].Revision;

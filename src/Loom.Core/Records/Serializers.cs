@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Model;
 using MessagePack;
 
 namespace Loom.Store.Records;
@@ -7,15 +8,33 @@ namespace Loom.Store.Records;
 /// <summary>What all typed calls ask of a serializer.</summary>
 internal static class Serializers
 {
-    public static byte[] Write<T>(this ILoomSerializer<T> serializer, T value) =>
-        value is null
-            ? throw new ArgumentNullException(nameof(value), "A record cannot be null. Delete its key instead.")
-        : value is CancellationToken
-            ? throw new ArgumentException(
+    /// <summary>Serializes a value, unless it is one that a caller passes only by mistake.</summary>
+    public static byte[] Write<T>(this ILoomSerializer<T> serializer, T value)
+    {
+        if (value is null)
+        {
+            throw new ArgumentNullException(nameof(value), "A record cannot be null. Delete its key instead.");
+        }
+
+        if (value is CancellationToken)
+        {
+            throw new ArgumentException(
                 "A cancellation token is no value. Pass the value before the token.",
                 nameof(value)
-            )
-        : serializer.Serialize(value);
+            );
+        }
+
+        return Unawaited.IsTask(value) ? throw TypedErrors.NotAwaited() : serializer.Serialize(value);
+    }
+
+    /// <summary>
+    /// Serializes the value of a key or a map. It also refuses Loom's own results, which are fine elsewhere: the step of
+    /// a job may return one.
+    /// </summary>
+    public static byte[] WriteRecord<T>(this ILoomSerializer<T> serializer, T value) =>
+        !typeof(T).IsValueType && value is ILoomResult or IEnumerable<KeyValue>
+            ? throw TypedErrors.NoValue(value is ILoomResult ? value.GetType() : typeof(KeyValue))
+            : serializer.Write(value);
 
     public static T Read<T>(this ILoomSerializer<T> serializer, string key, ReadOnlyMemory<byte> bytes)
     {

@@ -28,18 +28,18 @@ internal sealed class SharedLeases
     /// Only writes to the same <paramref name="map"/> share a lease; the empty name stands for plain keys. An update puts
     /// index entries under the record's lease, and its user may have rights to that map alone.
     /// </remarks>
-    public static async ValueTask<T> WriteAsync<T>(
+    public static async Task<T> WriteAsync<T>(
         ILoomStore store,
         string map,
         TimeSpan timeToLive,
-        Func<long, ValueTask<T>> write,
+        Func<LeaseId, Task<T>> write,
         CancellationToken ct
     )
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         for (int tries = 1; ; tries++)
         {
-            long id = await TakeAsync(store, map, timeToLive, ct).ConfigureAwait(false);
+            LeaseId id = await TakeAsync(store, map, timeToLive, ct).ConfigureAwait(false);
             try
             {
                 return await write(id).ConfigureAwait(false);
@@ -52,7 +52,7 @@ internal sealed class SharedLeases
     }
 
     /// <summary>The lease for one put.</summary>
-    public static async ValueTask<long> TakeAsync(
+    public static async ValueTask<LeaseId> TakeAsync(
         ILoomStore store,
         string map,
         TimeSpan timeToLive,
@@ -60,13 +60,13 @@ internal sealed class SharedLeases
     )
     {
         ct.ThrowIfCancellationRequested();
-        long clusterTime = await ClusterTimeAsync(store, ct).ConfigureAwait(false);
+        long clusterTime = store.ClusterTime;
         Shared lease = OfUsers.Of(store).Take(store, map, timeToLive.TotalSeconds, clusterTime);
         return await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
     }
 
     /// <summary>The lease was revoked, or it ended while a write waited. Nothing was applied.</summary>
-    public static void Forget(ILoomStore store, long id)
+    public static void Forget(ILoomStore store, LeaseId id)
     {
         SharedLeases leases = OfUsers.Of(store);
         lock (leases.gate)
@@ -114,17 +114,18 @@ internal sealed class SharedLeases
     }
 
     /// <summary>No caller's token cancels it: others wait for the same grant. The store's timeout bounds it.</summary>
-    private async Task<long> GrantAsync(ILoomStore store, Shared lease)
+    private async Task<LeaseId> GrantAsync(ILoomStore store, Shared lease)
     {
         try
         {
             // The store refuses what is too long, with its own message.
             TimeSpan time = TimeSpan.FromSeconds(Math.Min(lease.Seconds, TimeSpan.MaxValue.TotalSeconds / 2));
             LeaseGrant grant = await store.Leases.GrantAsync(time).ConfigureAwait(false);
-            long clusterTime = await ClusterTimeAsync(store, CancellationToken.None).ConfigureAwait(false);
+            long clusterTime = store.ClusterTime;
             lock (gate)
             {
-                (lease.Granted, lease.GrantedAt) = (grant.Id, clusterTime);
+                lease.Granted = grant.Id;
+                lease.GrantedAt = clusterTime;
             }
 
             return grant.Id;
@@ -141,13 +142,6 @@ internal sealed class SharedLeases
         }
     }
 
-    /// <summary>In ns. A client would need a round trip for it, so it goes by its own clock alone.</summary>
-    private static async ValueTask<long> ClusterTimeAsync(ILoomStore store, CancellationToken ct) =>
-        store is IStoreView view ? view.ClusterTime
-        : store is ILoomLocalStore
-            ? (await store.GetInfoAsync(ct).ConfigureAwait(false)).ClusterTime.Ticks * TimeSpan.NanosecondsPerTick
-        : 0;
-
     private void Forget(Shared lease)
     {
         lock (gate)
@@ -160,11 +154,11 @@ internal sealed class SharedLeases
     {
         private readonly TimeSpan askedAt;
 
-        public Shared(double seconds, TimeSpan askedAt, Func<Shared, Task<long>> grant)
+        public Shared(double seconds, TimeSpan askedAt, Func<Shared, Task<LeaseId>> grant)
         {
             this.askedAt = askedAt;
             Seconds = seconds;
-            Id = new Lazy<Task<long>>(() => grant(this));
+            Id = new Lazy<Task<LeaseId>>(() => grant(this));
         }
 
         public required string Map { get; init; }
@@ -172,12 +166,12 @@ internal sealed class SharedLeases
         public double Seconds { get; }
 
         /// <summary>Lazy, so that the grant does not begin under the lock.</summary>
-        public Lazy<Task<long>> Id { get; }
+        public Lazy<Task<LeaseId>> Id { get; }
 
         public int Puts { get; set; }
 
-        /// <summary>The id; 0 while the grant is under way.</summary>
-        public long Granted { get; set; }
+        /// <summary>The id. It is <see cref="LeaseId.None"/> while the grant is under way.</summary>
+        public LeaseId Granted { get; set; }
 
         /// <summary>Cluster time, ns; null while the grant is under way.</summary>
         public long? GrantedAt { get; set; }

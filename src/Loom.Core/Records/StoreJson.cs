@@ -15,7 +15,8 @@ internal static class StoreJson
     /// the caller wrote.
     /// </summary>
     public static ILoomSerializer<T> OfPlainKey<T>(ILoomStore store) =>
-        Text.Instance as ILoomSerializer<T> ?? Of<T>(store.JsonOptions);
+        Text.Instance as ILoomSerializer<T>
+        ?? (Known<T>.MayBeText ? new TextOrJson<T>(store.JsonOptions) : Of<T>(store.JsonOptions));
 
     /// <param name="options">They become read-only. Null: the defaults.</param>
     /// <exception cref="NotSupportedException">The program has no reflection, and the options do not know the type.</exception>
@@ -51,7 +52,39 @@ internal static class StoreJson
     {
         public static readonly ConditionalWeakTable<JsonSerializerOptions, ILoomSerializer<T>> ByOptions = [];
 
+        public static readonly bool MayBeText = typeof(T).IsAssignableFrom(typeof(string));
+
         public static ILoomSerializer<T>? Default { get; set; }
+    }
+
+    /// <summary>
+    /// For a static type such as <see cref="object"/>. The value itself decides, so that a string is stored as text
+    /// however the caller's variable is declared.
+    /// </summary>
+    private sealed class TextOrJson<T>(JsonSerializerOptions? options) : ILoomSerializer<T>
+    {
+        public byte[] Serialize(T value) =>
+            value switch
+            {
+                string text => KeyText.Strict.GetBytes(text),
+                byte[] bytes => [.. bytes],
+                ReadOnlyMemory<byte> bytes => bytes.ToArray(),
+                Memory<byte> bytes => bytes.ToArray(),
+                ArraySegment<byte> bytes => [.. bytes],
+                _ => Of<T>(options).Serialize(value),
+            };
+
+        public T Deserialize(ReadOnlyMemory<byte> bytes)
+        {
+            try
+            {
+                return Of<T>(options).Deserialize(bytes);
+            }
+            catch (Exception notJson) when (notJson is JsonException or NotSupportedException)
+            {
+                return (T)(object)KeyText.Strict.GetString(bytes.Span);
+            }
+        }
     }
 
     private sealed class Text : ILoomSerializer<string>

@@ -67,11 +67,13 @@ internal static class TypedErrors
             "In each run of the transaction's function, a compaction removed the revision that it read. Nothing was applied. Make the function faster, or keep more history."
         );
 
-    public static LoomException Overtaken(string key) =>
+    public static ArgumentException NoValue(Type type) =>
         new(
-            LoomErrorCode.Conflict,
-            $"The shared lease of a put to {KeyText.Show(key)} had ended, and this process has sent a later write of that key. The put was not applied. Put the value again if it is still the newest."
+            $"A {type.Name.Split('`')[0]} is what a call of Loom returns, and no value to store. Nothing was applied. Pass the value inside it, such as its Value property."
         );
+
+    public static ArgumentException NotAwaited() =>
+        new("The value is a task. Nothing was applied. Await it, and pass its result.");
 
     public static LoomException Unreadable(string key, Type type, Exception inner) =>
         new(

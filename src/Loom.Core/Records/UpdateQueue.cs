@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.ExceptionServices;
-using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
@@ -8,10 +7,7 @@ namespace Loom.Store.Records;
 /// The updates of one key that wait in this process. They commit together: each function gets the value of the one
 /// before it, and one transaction writes the last value (X4).
 /// </summary>
-/// <remarks>
-/// A queue has one place among the writes of its key. It takes callers until another write takes a place behind it. Only
-/// callers with the same rights and the same fence share one.
-/// </remarks>
+/// <remarks>Only callers with the same rights and the same fence share a queue.</remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Its source of tokens has no timer, and so holds nothing.")]
 internal sealed class UpdateQueue
 {
@@ -24,7 +20,6 @@ internal sealed class UpdateQueue
 
     private readonly OpenQueues open;
     private readonly (string Key, FencedStore? Fence) name;
-    private readonly KeyOrder.Turn turn;
 
     // Guarded by the gate of the open queues.
     private readonly List<WaitingUpdate> waiting = [];
@@ -39,14 +34,17 @@ internal sealed class UpdateQueue
     // Since the last commit ended, a run was given up because one of its callers had left.
     private bool wasLeft;
 
-    private UpdateQueue(OpenQueues open, (string, FencedStore?) name, KeyOrder.Turn turn) =>
-        (this.open, this.name, this.turn) = (open, name, turn);
+    private UpdateQueue(OpenQueues open, (string, FencedStore?) name)
+    {
+        this.open = open;
+        this.name = name;
+    }
 
     /// <param name="writer">Where it goes.</param>
     /// <param name="key">What it changes.</param>
     /// <param name="update">Reads the key, and returns its write and the caller's result. It may run several times.</param>
     /// <param name="ct">Stops the waiting, not a write that was sent.</param>
-    public static async ValueTask<T> RunAsync<T>(
+    public static async Task<T> RunAsync<T>(
         Writer writer,
         string key,
         Func<Reader, ValueTask<(Operation Write, T Next)>> update,
@@ -61,7 +59,11 @@ internal sealed class UpdateQueue
             return write;
         });
         UpdateQueue queue = Join(writer, key, own, out bool isFirst);
-        _ = isFirst ? queue.DrainAsync() : null;
+        if (isFirst)
+        {
+            _ = queue.DrainAsync();
+        }
+
         using (ct.UnsafeRegister((_, _) => queue.Leave(own, ct), null))
         {
             await own.Ended.ConfigureAwait(false);
@@ -72,19 +74,19 @@ internal sealed class UpdateQueue
 
     private static UpdateQueue Join(Writer writer, string key, WaitingUpdate own, out bool isFirst)
     {
-        // A decorator may take a part of the key from the caller's context. So its callers share nothing.
-        WriteOrder order = writer.Order;
-        OpenQueues open = writer.Store is IStoreView ? OfUsers.Of(writer.Store) : new();
+        writer.ThrowIfInTransaction();
+        OpenQueues open = OfUsers.Of(writer.Store);
         (string, FencedStore?) name = (key, writer.Keys as FencedStore);
         lock (open.Gate)
         {
-            isFirst = !open.Queues.TryGetValue(name, out UpdateQueue? queue) || !queue.turn.IsLast;
-            queue = isFirst ? open.Queues[name] = new(open, name, order.Join(key)) : queue!;
-            queue.waiting.Add(
-                queue.waiting.Count < KeyedLock.MaxCallers
-                    ? own
-                    : throw TypedErrors.QueueFull(key, KeyedLock.MaxCallers)
-            );
+            isFirst = !open.Queues.TryGetValue(name, out UpdateQueue? queue);
+            queue ??= open.Queues[name] = new(open, name);
+            if (queue.waiting.Count >= KeyedLock.MaxCallers)
+            {
+                throw TypedErrors.QueueFull(key, KeyedLock.MaxCallers);
+            }
+
+            queue.waiting.Add(own);
             return queue;
         }
     }
@@ -124,8 +126,7 @@ internal sealed class UpdateQueue
             stopped = stop.Token;
             if (Take().Length == 0)
             {
-                _ = open.Queues.GetValueOrDefault(name) == this && open.Queues.Remove(name);
-                turn.Dispose();
+                open.Queues.Remove(name);
             }
 
             return taken;
@@ -148,7 +149,7 @@ internal sealed class UpdateQueue
         List<WaitingUpdate> run = [];
         try
         {
-            await (first.Loop with { Turn = turn, Timeout = first.Left })
+            await (first.Loop with { Timeout = first.Left })
                 .RunAsync((LoomTransaction t) => BuildAsync(t, run), stopped)
                 .ConfigureAwait(false);
 

@@ -34,10 +34,12 @@ internal static class Updates
             ? new DeleteOperation(KeyRange.Single(key))
             : new PutOperation(
                 key,
-                old is null ? serializer.Write(value) : serializer.Keep(name, old.Value, serializer.Write(value))
+                old is null
+                    ? serializer.WriteRecord(value)
+                    : serializer.Keep(name, old.Value, serializer.WriteRecord(value))
             )
             {
-                KeepLease = old is { Lease: not 0 },
+                KeepLease = old is not null && old.Lease != LeaseId.None,
             };
         return (write, value);
     }

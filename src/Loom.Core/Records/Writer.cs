@@ -1,36 +1,26 @@
 namespace Loom.Store.Records;
 
-/// <summary>Where typed writes go: to the store, or through a fence on it. Reads and leases need no fence.</summary>
-internal readonly record struct Writer(ILoomStore Store, ILoomKeys Keys)
+/// <summary>Where typed writes go: to the store, or through a fence on it.</summary>
+/// <param name="Keys">Takes the writes.</param>
+internal readonly record struct Writer(ILoomKeys Keys)
 {
-    /// <summary>Inside the function of an update, a write would wait for that update. So it is refused here.</summary>
-    public WriteOrder Order
-    {
-        get
-        {
-            TransactionReads.ThrowIfInside(Store);
-            return WriteOrder.Of(Store);
-        }
-    }
+    /// <summary>Takes the reads and grants the leases, which need no fence.</summary>
+    public ILoomStore Store => Keys.Unfenced;
 
-    /// <summary>How long a write may wait for the earlier ones of its key, and try again.</summary>
+    /// <summary>How long a write that reads first may wait for other callers of its key, and retry.</summary>
     public TimeSpan Timeout { get; init; } = Attempts.DefaultTimeout;
 
-    /// <summary>The store has a write when the call returns. So a later one cannot pass it.</summary>
-    public bool SendsAtOnce => Keys is not FencedStore { IsChecked: false };
-
     public CommitLoop Loop =>
-        new(Store, Keys is FencedStore fence ? (built, ct) => fence.TransactAsync(built, null, ct) : null)
+        new(Store, Keys is FencedStore fence ? (built, ct) => new(fence.TransactAsync(built, null, ct)) : null)
         {
             Timeout = Timeout,
         };
 
-    public static Writer Of(ILoomKeys store) =>
-        store switch
-        {
-            ILoomStore own => new(own, own),
-            FencedStore fence => new(fence.Unfenced, fence),
-            null => throw new ArgumentNullException(nameof(store)),
-            _ => throw new ArgumentException("Pass an ILoomStore or a FencedStore.", nameof(store)),
-        };
+    public static Writer Of(ILoomKeys store) => new(store ?? throw new ArgumentNullException(nameof(store)));
+
+    /// <summary>
+    /// Refuses a write that the function of a transaction makes beside that transaction. The store checks that too. But
+    /// a write that first waits for a lease or a turn may reach the store only after the function has returned.
+    /// </summary>
+    public void ThrowIfInTransaction() => TransactionReads.ThrowIfInside(Store);
 }

@@ -4,28 +4,19 @@ namespace Loom.Store.Transactions;
 
 /// <summary>
 /// The store takes one write for each key of a transaction. A function that sees its own writes may write a key again,
-/// so only the last one is sent. Each operation keeps its place, so the results still match the caller's operations.
+/// so only the last one is sent. Nested lists keep their shape, because it decides how they count towards the limit of operations.
 /// </summary>
 internal static class LastWrites
 {
     private static readonly NestedOperation Nothing = new(new Transaction([], [], []));
 
-    public static Transaction Of(Transaction built) =>
-        built is { Success.Count: < 2, Failure.Count: < 2 }
-            ? built
-            : built with
-            {
-                Success = Of(built.Success),
-                Failure = Of(built.Failure),
-            };
-
     /// <summary>The same writes in one list, without the places of those that are not sent.</summary>
     public static Operation[] Flat(Operation[] branch) => [.. Unconditional(Of(branch))];
 
-    private static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> branch)
+    /// <summary>The same operations, in which each write that a later one replaces does nothing.</summary>
+    public static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> branch)
     {
-        // A read between two writes would miss the first. Such a branch goes as it is, and the store checks it.
-        if (branch.Count < 2 || Unconditional(branch).Any(Reads))
+        if (branch.Count < 2)
         {
             return branch;
         }
@@ -41,12 +32,6 @@ internal static class LastWrites
 
         return Replace(branch, new Queue<Operation>(writes));
     }
-
-    private static bool Reads(Operation operation) =>
-        operation
-            is RangeOperation
-                or PutOperation { IncludePrevious: true }
-                or DeleteOperation { IncludePrevious: true };
 
     private static (Operation Earlier, Operation Later) Resolve(Operation earlier, Operation later) =>
         (earlier, later) switch

@@ -11,7 +11,7 @@ internal static class OwnWrites
     /// <summary>The puts and deletes of a branch that may change the range, in their order.</summary>
     /// <exception cref="InvalidOperationException">One of them depends on the conditions of a nested transaction.</exception>
     public static Operation[] Within(KeyRange range, ReadPosition at) =>
-        at.Count == 0 ? [] : [.. Find(range, at.Branch.Take(at.Count), isConditional: false)];
+        at.Count == 0 ? [] : [.. Find(range, at.Writes.Take(at.Count), isConditional: false)];
 
     /// <summary>How many stored keys the writes can delete; null: any number.</summary>
     public static int? MostDeleted(Operation[] writes) =>
@@ -53,7 +53,7 @@ internal static class OwnWrites
             old?.CreateRevision ?? new Revision(Uncommitted),
             new Revision(Uncommitted),
             (old?.Version ?? 0) + 1,
-            put.KeepLease ? old?.Lease ?? 0 : put.Lease
+            put.KeepLease ? old?.Lease ?? LeaseId.None : put.Lease
         );
 
     private static IEnumerable<Operation> Find(KeyRange range, IEnumerable<Operation> branch, bool isConditional)

@@ -16,12 +16,22 @@ internal static class TransactionErrors
 
     public static InvalidOperationException ConditionAfterOtherwise() =>
         new(
-            "When was called after Otherwise, but conditions choose between both branches. Nothing was applied. Call When first, or put a transaction into the branch with Nested."
+            "When was called after Otherwise, but conditions choose between both branches. Nothing was applied. Call When first, or add a NestedOperation to the branch."
         );
 
     public static InvalidOperationException Ended() =>
         new(
             "The function of this transaction has returned. This call is not part of the transaction, and was not applied. Await all work inside the function."
+        );
+
+    public static ArgumentException ReturnsTask() =>
+        new(
+            "The function of a transaction returns a task, or several, which the commit would not wait for. Nothing was applied. Make the function async, and await each task inside it."
+        );
+
+    public static ArgumentException ReturnsLazySequence() =>
+        new(
+            "The function of a transaction returns a lazy sequence, whose code would run only after the commit. Nothing was applied. Call ToList() on it inside the function."
         );
 
     public static InvalidOperationException Unprotected(string what) =>
@@ -31,11 +41,11 @@ internal static class TransactionErrors
 
     public static InvalidOperationException WritesDirectly() =>
         new(
-            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete, jobs.Enqueue(t, ...). Take a lock or a lease before the transaction."
+            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete, or a call that takes t, such as Enqueue(t, ...). Take a lock or a lease before the transaction."
         );
 
     public static InvalidOperationException ReadsConditionalWrite() =>
         new(
-            "The function of a transaction read a key after an enqueue or a nested transaction that may write it. Nothing was applied. Read the key first."
+            "The function of a transaction read a key after a write that may be skipped, such as the enqueue of a job whose id may be taken. Nothing was applied. Read the key first."
         );
 }

@@ -99,7 +99,7 @@ internal sealed class SlotLeases(ILoomStore store, string prefix)
     {
         try
         {
-            await store.Leases.GrantAsync(timeToLive, id).ConfigureAwait(false);
+            await store.Leases.GrantAsync(timeToLive, new LeaseId(id)).ConfigureAwait(false);
         }
         catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseExists)
         {

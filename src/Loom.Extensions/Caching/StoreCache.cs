@@ -211,7 +211,7 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
             long lease = await leases.TakeAsync(end, now, token).ConfigureAwait(false);
             try
             {
-                Transaction put = new(conditions, [new PutOperation(key, value) { Lease = lease }], []);
+                Transaction put = new(conditions, [new PutOperation(key, value) { Lease = new LeaseId(lease) }], []);
                 await store.TransactAsync(put, null, token).ConfigureAwait(false);
                 return;
             }

@@ -24,7 +24,7 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
         // Names need not be unique. With the hash, no element replaces another one, and one that is stored again is there once.
         string key =
             $"{prefix}{Uri.EscapeDataString(friendlyName ?? "")}.{Convert.ToHexStringLower(SHA256.HashData(xml), 0, 16)}";
-        store.PutAsync(Encoding.UTF8.GetBytes(key), xml).AsTask().GetAwaiter().GetResult();
+        store.PutAsync(Encoding.UTF8.GetBytes(key), xml).GetAwaiter().GetResult();
     }
 
     /// <summary>Deletes in the order that was asked for, and stops at the first error: a revocation must outlive its key.</summary>
@@ -39,7 +39,7 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
                 .OrderBy(element => element.DeletionOrder)
         )
         {
-            store.DeleteAsync(KeyRange.Single(chosen.Key)).AsTask().GetAwaiter().GetResult();
+            store.DeleteAsync(KeyRange.Single(chosen.Key)).GetAwaiter().GetResult();
         }
 
         return true;

@@ -1,10 +1,11 @@
 using System.Text.Json;
+using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom.Jobs;
 
 /// <summary>A job with its payload, progress and result, as they were at one revision of the store.</summary>
-public sealed record JobDetails
+public sealed record JobDetails : ILoomResult
 {
     /// <summary>The state, attempts and times of the job.</summary>
     public required JobInfo Info { get; init; }

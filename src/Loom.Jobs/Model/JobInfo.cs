@@ -35,7 +35,7 @@ public sealed record JobInfo
     /// What the suspended handler awaits, as text for people, such as <c>signal 'approve'</c>. It is null if the job
     /// awaits nothing, or only a worker.
     /// </summary>
-    public string? WaitsFor { get; init; }
+    public string? WaitDescription { get; init; }
 
     /// <summary>
     /// The state that the job will have once its steps are undone: Dead or Cancelled. It is null unless the job is

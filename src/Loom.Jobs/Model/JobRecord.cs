@@ -168,7 +168,7 @@ internal sealed partial record JobRecord
             DueAt = DueAt == Never ? null : DueAt,
             Deadline = DeadlineAt,
             EndedAt = EndedAt,
-            WaitsFor = DueAt is null ? null : WaitsFor,
+            WaitDescription = DueAt is null ? null : WaitsFor,
             EndsAs = EndsAs,
             IsUndone = IsUndone,
             Worker = Worker,

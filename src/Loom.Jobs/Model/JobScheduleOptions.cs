@@ -36,8 +36,9 @@ public sealed record JobScheduleOptions
     public bool SkipIfRunning { get; init; }
 
     /// <summary>
-    /// A host stores each definition only once, so that an old server does not put its old schedule back. To return to
-    /// an earlier definition, raise this number. Default 0.
+    /// Makes a definition count as new. A starting host stores a schedule only if that exact definition was never stored
+    /// before, so that an old server cannot put its old schedule back. If you do want to return to an earlier definition,
+    /// change this number. The numbers are not compared. The default is 0.
     /// </summary>
     public int Version { get; init; }
 

@@ -11,7 +11,7 @@ public sealed class JobWorkerOptions
     public int MaxConcurrency { get; set; } = 16;
 
     /// <summary>
-    /// How long a worker that has died or is cut off keeps its jobs, before others take them over. A healthy worker
+    /// How long a worker that has died or is cut off keeps its jobs. Others take them over about a tenth later. A healthy worker
     /// renews its lease, so this does not limit how long a job may run. The default is 4 s. Use whole seconds, and at
     /// least one and a half election timeouts.
     /// </summary>
@@ -51,10 +51,10 @@ public sealed class JobWorkerOptions
     public Func<JobInfo, CancellationToken, Task>? OnDead { get; set; }
 
     /// <summary>
-    /// How long a job waits when its worker has died twice in a row. Then it runs alone in its worker. Give your
-    /// supervisor this time to bring a server back. Default 30 s.
+    /// How long a job waits when its worker has died twice in a row. The job may be what kills the process, so
+    /// afterwards it runs with no other job beside it. Choose the time that your supervisor needs to restart a server. Default 30 s.
     /// </summary>
-    public TimeSpan TakeoverDelay { get; set; } = TimeSpan.FromSeconds(30);
+    public TimeSpan RepeatedCrashDelay { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// How long handlers may go on after a stop, before their tokens are cancelled. Keep it below the host's shutdown
@@ -64,8 +64,8 @@ public sealed class JobWorkerOptions
     public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How long the store keeps a completed job, and so how long its <see cref="JobOptions.Id"/> stays taken. It may
-    /// stay 2 % and 3 s longer. The default is 1 hour, and the minimum 1 minute.
+    /// How long the store keeps a completed job, and so how long its <see cref="JobOptions.Id"/> stays taken. Like any
+    /// time to live, it lasts about a tenth longer. The default is 1 hour, and the minimum 1 minute.
     /// </summary>
     public TimeSpan DoneRetention { get; set; } = TimeSpan.FromHours(1);
 
@@ -95,7 +95,7 @@ public sealed class JobWorkerOptions
         JobOptions.CheckWait(MaxRetryDelay);
         ArgumentOutOfRangeException.ThrowIfLessThan(DoneRetention, TimeSpan.FromMinutes(1));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(DoneRetention, JobRecord.LongestWait);
-        JobOptions.CheckWait(TakeoverDelay);
+        JobOptions.CheckWait(RepeatedCrashDelay);
         ArgumentOutOfRangeException.ThrowIfLessThan(DrainTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(DrainTimeout, TimeSpan.FromDays(1));
         ArgumentOutOfRangeException.ThrowIfLessThan(DeadRetention, TimeSpan.FromMinutes(1));

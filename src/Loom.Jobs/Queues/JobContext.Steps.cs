@@ -127,6 +127,10 @@ public sealed partial class JobContext
         });
     }
 
+    /// <inheritdoc cref="CommitWithStep(Func{LoomTransaction, Task})"/>
+    /// <remarks>The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is refused.</remarks>
+    public void CommitWithStep<TIgnored>(Func<LoomTransaction, TIgnored> build) => CommitWithStep(WithoutResult(build));
+
     /// <summary>
     /// Waits durably, in place of <c>Task.Delay</c>. A job that only waits is suspended and frees its worker, but keeps
     /// its place among the jobs of its <see cref="JobOptions.OrderKey"/>.

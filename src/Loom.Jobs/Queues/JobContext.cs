@@ -128,6 +128,14 @@ public sealed partial class JobContext
         CancellationToken cancellationToken = default
     ) => SaveAsync(progress, build ?? throw new ArgumentNullException(nameof(build)), cancellationToken);
 
+    /// <inheritdoc cref="HeartbeatAsync{T}(T, Action{LoomTransaction}, CancellationToken)"/>
+    /// <remarks>The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is refused.</remarks>
+    public Task HeartbeatAsync<T, TIgnored>(
+        T progress,
+        Func<LoomTransaction, TIgnored> build,
+        CancellationToken cancellationToken = default
+    ) => SaveAsync(progress, WithoutResult(build), cancellationToken);
+
     /// <summary>
     /// Marks the job as done, after its steps and children have ended. A handler that returns does this by itself.
     /// </summary>
@@ -161,6 +169,13 @@ public sealed partial class JobContext
     /// <inheritdoc cref="CompleteAsync(Action{LoomTransaction}, CancellationToken)"/>
     public Task CompleteAsync(Func<LoomTransaction, ValueTask> build, CancellationToken cancellationToken = default) =>
         CompleteWithAsync(build, cancellationToken);
+
+    /// <inheritdoc cref="CompleteAsync(Action{LoomTransaction}, CancellationToken)"/>
+    /// <remarks>The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is refused.</remarks>
+    public Task CompleteAsync<TIgnored>(
+        Func<LoomTransaction, TIgnored> build,
+        CancellationToken cancellationToken = default
+    ) => CompleteWithAsync(WithoutResult(build), cancellationToken);
 
     /// <summary>
     /// Ends this attempt as failed. The job is retried later, or fails for good if it has no attempts left. Inside a
@@ -262,6 +277,13 @@ public sealed partial class JobContext
             .ConfigureAwait(false);
     }
 
+    /// <summary>A lambda that returns a value also converts to an action, which would drop an unfinished task in silence.</summary>
+    private static Action<LoomTransaction> WithoutResult<TIgnored>(Func<LoomTransaction, TIgnored> build)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        return transaction => Unawaited.RequireFinished(build(transaction));
+    }
+
     private Task CompleteWithAsync(Delegate build, CancellationToken token) =>
         EndAsync(Completion, build ?? throw new ArgumentNullException(nameof(build)), isCompletion: true, token);
 
@@ -289,7 +311,8 @@ public sealed partial class JobContext
         }
         else
         {
-            await new CommitLoop(Held.Store, send).RunAsync(build, token).ConfigureAwait(false);
+            CommitLoop loop = new(Held.Store, send) { PauseBeforeRegrant = Held.PauseBeforeRetry };
+            await loop.RunAsync(build, token).ConfigureAwait(false);
         }
     }
 

@@ -37,7 +37,7 @@ public sealed partial class JobQueue
     /// <param name="id">The id of the job. For an undo in a child, give the id of the topmost job.</param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <returns>False if the job is unknown, is a child, or has no failed undo. Nothing has changed then.</returns>
-    public Task<bool> SkipUndoAsync(string id, CancellationToken cancellationToken = default) =>
+    public Task<bool> SkipFailedUndoAsync(string id, CancellationToken cancellationToken = default) =>
         ChangeAsync(
             id,
             (JobRecord job) =>

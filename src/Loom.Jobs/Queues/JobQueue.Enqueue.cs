@@ -136,7 +136,7 @@ public sealed partial class JobQueue
             Transaction whole = SharedEntries.Together(Array.ConvertAll(all, job => JobWrites.AddIfFree(Keys, job)));
             TransactionResult? result =
                 all.Length == 0 ? null : await run(whole, cancellationToken).ConfigureAwait(false);
-            TransactionResult[] own = result is { Deduplicated: false }
+            TransactionResult[] own = result is { WasConfirmedByRetry: false }
                 ? [.. SharedEntries.Apart(result, all.Length)]
                 : [];
             List<EnqueueResult> results = [];

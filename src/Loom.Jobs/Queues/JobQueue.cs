@@ -57,7 +57,7 @@ public sealed partial class JobQueue
 
     internal JobReads Reads { get; }
 
-    internal StoreHistory History => store?.History() ?? StoreHistory.Endless;
+    internal StoreHistory History => store?.History ?? StoreHistory.Endless;
 
     private SharedEntries Shared => LazyInitializer.EnsureInitialized(ref field, () => new(run));
 
@@ -258,10 +258,7 @@ public sealed partial class JobQueue
     private static TransactionRunner RunnerOf(ILoomStore store)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return (transaction, token) =>
-            transaction.IsReadOnly && TransactionReads.OfDecorator(store) is { } reads
-                ? reads.TransactAsync(store, transaction)
-                : store.TransactAsync(transaction, null, token);
+        return (transaction, token) => new(store.TransactAsync(transaction, null, token));
     }
 
     /// <summary>The job is read again with its data, if it may have any.</summary>

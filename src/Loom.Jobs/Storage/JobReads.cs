@@ -11,7 +11,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     private const int PageBytes = 16 << 20;
 
     public static TransactionRunner RunnerOf(ILoomStore store, ReadConsistency? consistency) =>
-        (transaction, token) => store.TransactAsync(transaction, consistency, token);
+        (transaction, token) => new(store.TransactAsync(transaction, consistency, token));
 
     public static KeyValue? PairOf(OperationResult result) =>
         result is RangeResult { KeyValues: [KeyValue pair] } ? pair : null;

@@ -42,7 +42,9 @@ internal static class JobWrites
         // The put comes first, so a worker's view never finds the job gone between the two.
         if (to is not null)
         {
-            writes.Add(new PutOperation(folder![id], to.ToBytes()) { Lease = folder == keys.Done ? lease : 0 });
+            writes.Add(
+                new PutOperation(folder![id], to.ToBytes()) { Lease = new LeaseId(folder == keys.Done ? lease : 0) }
+            );
         }
 
         if (from is not null && from.Folder != folder)

@@ -130,7 +130,7 @@ internal sealed class SharedEntries(TransactionRunner run)
                 History = batch.Select(one => one.Transaction.History).MinBy(history => history?.Number),
             };
             TransactionResult result = await run(whole, default).ConfigureAwait(false);
-            IEnumerable<TransactionResult> own = result.Deduplicated
+            IEnumerable<TransactionResult> own = result.WasConfirmedByRetry
                 ? Enumerable.Repeat(result with { Succeeded = false }, batch.Length)
                 : Apart(result, batch.Length);
             foreach ((Waiter waiter, TransactionResult one) in batch.Zip(own))

@@ -32,7 +32,13 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
     public async Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken = default)
     {
         TransactionResult read = await store
-            .CommitAsync(t => t.Get(keys.Version).Get(keys.Row(key)).Get(keys.Heartbeat(key)), cancellationToken)
+            .TransactAsync(
+                t =>
+                    t.AddRead(KeyRange.Single(keys.Version))
+                        .AddRead(KeyRange.Single(keys.Row(key)))
+                        .AddRead(KeyRange.Single(keys.Heartbeat(key))),
+                cancellationToken
+            )
             .ConfigureAwait(false);
         return TableOf([.. read.Results.Cast<RangeResult>().SelectMany(range => range.KeyValues)]);
     }
@@ -56,7 +62,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
     /// <summary>A silo whose row was deleted leaves no heartbeat behind.</summary>
     public async Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken = default) =>
         await store
-            .CommitAsync(
+            .TransactAsync(
                 t =>
                     t.When(Exists(keys.Row(entry.SiloAddress)))
                         .Put(keys.Heartbeat(entry.SiloAddress), SiloRow.EncodeHeartbeat(entry.IAmAliveTime)),
@@ -82,7 +88,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
             {
                 byte[] row = keys.Row(entry.SiloAddress);
                 await store
-                    .CommitAsync(
+                    .TransactAsync(
                         t =>
                             t.When(ModRevision(row) == KeyText.RevisionOf(tag))
                                 .Delete(KeyRange.Single(row))
@@ -131,7 +137,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
     {
         byte[] row = keys.Row(entry.SiloAddress);
         TransactionResult result = await store
-            .CommitAsync(
+            .TransactAsync(
                 t =>
                     t.When(ModRevision(keys.Version) == KeyText.RevisionOf(next.VersionEtag))
                         .When(ModRevision(row) == rowRevision)

@@ -51,7 +51,7 @@ internal sealed class StoreReminderTable(ILoomStore store, ReminderKeys keys) : 
         cancellationToken.ThrowIfCancellationRequested();
         byte[] key = keys.Row(grainId, reminderName);
         TransactionResult result = await store
-            .CommitAsync(
+            .TransactAsync(
                 t =>
                     t.When(Exists(key)).When(ModRevision(key) == KeyText.RevisionOf(eTag)).Delete(KeyRange.Single(key)),
                 cancellationToken

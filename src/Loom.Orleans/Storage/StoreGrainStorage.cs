@@ -84,12 +84,12 @@ internal sealed class StoreGrainStorage(
     )
     {
         cancellationToken.ThrowIfCancellationRequested();
-        TransactionResult result = await store.CommitAsync(
+        TransactionResult result = await store.TransactAsync(
             t =>
                 t.When(ModRevision(key) == KeyText.RevisionOf(tag))
                     .Add(change)
                     .Otherwise()
-                    .Range(new RangeQuery(KeyRange.Single(key)) { KeysOnly = true }),
+                    .AddRead(new RangeQuery(KeyRange.Single(key)) { KeysOnly = true }),
             cancellationToken
         );
         if (result.Succeeded)

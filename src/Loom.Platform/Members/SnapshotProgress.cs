@@ -5,19 +5,12 @@ namespace Loom.Administration;
 /// </summary>
 public sealed record SnapshotProgress
 {
-    internal SnapshotProgress(MemberId sourceId, long receivedBytes, long estimatedTotalBytes)
-    {
-        SourceId = sourceId;
-        ReceivedBytes = receivedBytes;
-        EstimatedTotalBytes = estimatedTotalBytes;
-    }
-
     /// <summary>The member that sends the snapshot.</summary>
-    public MemberId SourceId { get; }
+    public required MemberId SourceId { get; init; }
 
     /// <summary>How many bytes have arrived so far.</summary>
-    public long ReceivedBytes { get; }
+    public required long ReceivedBytes { get; init; }
 
     /// <summary>The approximate size of the whole snapshot, in bytes.</summary>
-    public long EstimatedTotalBytes { get; }
+    public required long EstimatedTotalBytes { get; init; }
 }

@@ -101,11 +101,12 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
             case FrameKind.SnapshotChunk when inbound is not null:
                 (long number, StateChunk chunk) = TransferCodec.DecodeChunk(body);
                 inbound.Take(number, chunk);
-                progress = new(
-                    source,
-                    inbound.Position.Bytes,
-                    Math.Max(inbound.EstimatedBytes, inbound.Position.Bytes)
-                );
+                progress = new()
+                {
+                    SourceId = source,
+                    ReceivedBytes = inbound.Position.Bytes,
+                    EstimatedTotalBytes = Math.Max(inbound.EstimatedBytes, inbound.Position.Bytes),
+                };
                 break;
             case FrameKind.SnapshotEnd when inbound?.IsWhole(TransferCodec.DecodeEnd(body.Span)) == true:
                 Complete(inbound);
@@ -150,7 +151,12 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
 
             inbound = new(source, manifest, machine.BeginInstall(manifest.At, manifest.Header), offer.EstimatedBytes);
         });
-        progress = new SnapshotProgress(source, 0, offer.EstimatedBytes);
+        progress = new SnapshotProgress
+        {
+            SourceId = source,
+            ReceivedBytes = 0,
+            EstimatedTotalBytes = offer.EstimatedBytes,
+        };
     }
 
     private void Complete(InboundSnapshot whole)

@@ -132,11 +132,12 @@ internal sealed class SnapshotDownload(
     {
         while (!isOff())
         {
-            progress = new SnapshotProgress(
-                mine.Source,
-                mine.Position.Bytes,
-                Math.Max(mine.EstimatedBytes, mine.Position.Bytes)
-            );
+            progress = new SnapshotProgress
+            {
+                SourceId = mine.Source,
+                ReceivedBytes = mine.Position.Bytes,
+                EstimatedTotalBytes = Math.Max(mine.EstimatedBytes, mine.Position.Bytes),
+            };
             (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(limits.MaxChunkBytes);
             switch (kind)
             {

@@ -26,7 +26,7 @@ internal static class DemoWorker
         {
             MaxConcurrency = 3,
             LeaseTimeToLive = TimeToLive,
-            TakeoverDelay = StepTime,
+            RepeatedCrashDelay = StepTime,
             LoggerFactory = logs,
         };
         await new JobQueue(store, Queue)
@@ -73,7 +73,7 @@ internal static class DemoWorker
     }
 
     /// <summary>A node that wakes up has no leader for a moment. Its writes are not applied then, and can be repeated.</summary>
-    private static async Task InsistAsync<T>(Func<ValueTask<T>> write)
+    private static async Task InsistAsync<T>(Func<Task<T>> write)
     {
         for (int tries = 1; ; tries++)
         {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.Raft;
+using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Apply;
@@ -60,14 +61,23 @@ internal sealed class ContendedKeys
         }
     }
 
-    /// <summary>
-    /// Any thread, before a proposal. Null: it may go at once. Else it reads a key of a caller with more losses, and
-    /// waits for this task, which takes a second at most. It then goes on, however the task has ended.
-    /// </summary>
-    public Task? Yield(Transaction transaction, CancellationToken cancellationToken)
+    /// <summary>Any thread calls this before it proposes a write. The write goes on afterwards, however the task has ended.</summary>
+    /// <returns>
+    /// Null if the write may go at once. If it compares or puts a key of a caller with more losses, a task that ends when
+    /// that caller has won, and after a second at most.
+    /// </returns>
+    public Task? Yield(Command command, CancellationToken cancellationToken)
     {
         long now = Environment.TickCount64;
-        return now < Volatile.Read(ref lastEnds) && Find(transaction, transaction.Losses, now) is { } other
+        if (now >= Volatile.Read(ref lastEnds))
+        {
+            return null;
+        }
+
+        Transaction? write = command is PutCommand { Put: var put }
+            ? new Transaction([], [put], [])
+            : (command as TransactionCommand)?.Transaction;
+        return write is not null && Find(write, write.Losses, now) is { } other
             ? other.Won.Task.WaitAsync(TimeSpan.FromMilliseconds(other.Ends - now), cancellationToken)
             : null;
     }
@@ -76,7 +86,7 @@ internal sealed class ContendedKeys
         transaction
             .Compares.Where(compare => compare is { Target: CompareTarget.Mod, Operator: CompareOperator.Equal })
             .Select(compare => compare.Range.Start)
-            .Concat(transaction.Success.OfType<PutOperation>().Where(put => put.Adds).Select(put => put.Key))
+            .Concat(transaction.Success.OfType<PutOperation>().Select(put => put.Key))
             .Select(keys.GetValueOrDefault)
             .Concat(
                 transaction.Success.OfType<NestedOperation>().Select(nested => Find(nested.Transaction, losses, now))

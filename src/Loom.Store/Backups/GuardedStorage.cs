@@ -34,14 +34,15 @@ internal sealed class GuardedStorage(LoomBackupStorage storage)
             "list its uploads",
             async token =>
             {
-                List<string> names = [];
+                // A set, so that a listing which repeats one page until the timeout does not fill the memory.
+                SortedSet<string> names = new(StringComparer.Ordinal);
                 await foreach (string name in storage.ListUnfinishedUploadsAsync(token).ConfigureAwait(false))
                 {
                     token.ThrowIfCancellationRequested();
                     names.Add(name);
                 }
 
-                return names;
+                return names.ToList();
             },
             cancellationToken
         );

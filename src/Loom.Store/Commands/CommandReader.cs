@@ -134,7 +134,7 @@ internal static class CommandReader
         ReadOnlyMemory<byte> value = ReadBytes(ref reader);
         return new PutOperation(key, value)
         {
-            Lease = reader.ReadInt64(),
+            Lease = new LeaseId(reader.ReadInt64()),
             IncludePrevious = (flags & 1) != 0,
             KeepValue = (flags & 2) != 0,
             KeepLease = (flags & 4) != 0,

@@ -192,7 +192,7 @@ internal static class CommandWriter
         );
         writer.Write(put.Key.Span);
         writer.Write(put.Value.Span);
-        writer.Write(put.Lease);
+        writer.Write(put.Lease.Number);
     }
 
     private static void Write(ref MessagePackWriter writer, DeleteOperation delete)

@@ -35,13 +35,15 @@ internal sealed class SettingRequest
         ClusterSetting was = setting.Describe(before.Configuration, own);
         string value = ValueIn(before.Configuration);
         Configuration after = before.Configuration.WithSetting(setting.Name, value)!;
-        return new SettingChange(
-            was.Value,
-            value,
-            was.IsClusterWide && was.Value == value
-                ? "The cluster has this value already."
-                : new SettingEffects(before, after, own).Of(setting)
-        );
+        return new SettingChange
+        {
+            OldValue = was.Value,
+            NewValue = value,
+            Effect =
+                was.IsClusterWide && was.Value == value
+                    ? "The cluster has this value already."
+                    : new SettingEffects(before, after, own).Of(setting),
+        };
     }
 
     /// <summary>The leader's refusal, in words about this setting.</summary>

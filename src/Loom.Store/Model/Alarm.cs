@@ -6,7 +6,8 @@ namespace Loom.Administration;
 /// </summary>
 public readonly record struct Alarm
 {
-    internal Alarm(AlarmKind kind, MemberId memberId, bool isAutomatic = false)
+    /// <summary>Describes an alarm. To raise one, call <see cref="ILoomMaintenance.RaiseAlarmAsync"/>.</summary>
+    public Alarm(AlarmKind kind, MemberId memberId, bool isAutomatic = false)
     {
         Kind = kind;
         MemberId = memberId;
@@ -14,14 +15,14 @@ public readonly record struct Alarm
     }
 
     /// <summary>What is wrong, and which writes are refused because of it.</summary>
-    public AlarmKind Kind { get; }
+    public AlarmKind Kind { get; init; }
 
     /// <summary>The member that the alarm is about.</summary>
-    public MemberId MemberId { get; }
+    public MemberId MemberId { get; init; }
 
     /// <summary>
     /// True if Loom raised the alarm, and will disarm it when its cause is gone. False if a call raised it: then it
     /// stays until <see cref="ILoomMaintenance.DisarmAlarmAsync"/>.
     /// </summary>
-    public bool IsAutomatic { get; }
+    public bool IsAutomatic { get; init; }
 }

@@ -54,7 +54,11 @@ public sealed record LoomBackupReport
     public required MemberId Source { get; init; }
 
     /// <summary>The members that the cluster had when the backup was taken.</summary>
-    public IReadOnlyList<LoomMember> Members => LoomMember.AllOf(Configuration);
+    public IReadOnlyList<LoomMember> Members
+    {
+        get => field ?? LoomMember.AllOf(Configuration);
+        init;
+    }
 
     internal Configuration Configuration { get; init; } = Configuration.Empty;
 }

@@ -6,7 +6,7 @@ namespace Loom.Administration;
 /// <summary>
 /// A flat place for backup files, such as a prefix in a blob container. Derive from this class to keep backups in a
 /// service of your choice, and pass an instance to <see cref="LoomOptions.BackupStorage"/> or to the methods of
-/// <see cref="LoomBackup"/>. A folder needs no storage (pass its path), and the package Loom.S3 has one for S3.
+/// <see cref="LoomBackup"/>. A folder needs no storage (pass its path), and the package Loom.S3 has one for S3-compatible servers.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -147,7 +147,7 @@ public abstract class LoomBackupStorage
 
     /// <summary>
     /// Lists the unfinished uploads that take up space but do not appear in <see cref="ListAsync"/>, such as the multipart
-    /// uploads of S3. A member passes those that it has left itself to <see cref="DeleteAsync"/>. The default lists none.
+    /// uploads of an S3-compatible server. A member passes those that it has left itself to <see cref="DeleteAsync"/>. The default lists none.
     /// </summary>
     /// <param name="cancellationToken">Cancels the listing.</param>
     /// <returns>The temporary name of each upload.</returns>

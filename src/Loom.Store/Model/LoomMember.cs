@@ -5,43 +5,44 @@ namespace Loom.Administration;
 /// <summary>A member of the cluster, as it was when this object was read.</summary>
 public sealed record LoomMember
 {
-    internal LoomMember(Member member)
-    {
-        Id = member.Id;
-        Name = member.Name;
-        Datacenter = member.Datacenter;
-        Role = member.Role;
-        PeerUrls = member.PeerUrls;
-        ClientUrls = member.ClientUrls;
-    }
-
     /// <summary>The id by which the calls of <see cref="ILoomCluster"/> name this member.</summary>
-    public MemberId Id { get; }
+    public required MemberId Id { get; init; }
 
     /// <summary>
     /// The name of the member, unique in the cluster. If it was added without one, the name is empty until it connects.
     /// </summary>
-    public string Name { get; }
+    public required string Name { get; init; }
 
     /// <summary>
     /// The datacenter in which the member runs. A member whose options name none is a datacenter of its own name.
     /// </summary>
-    public string Datacenter { get; }
+    public required string Datacenter { get; init; }
 
     /// <summary>
     /// Whether the member votes. <see cref="LoomStatus.Leader"/> says which of the voters is the leader.
     /// </summary>
-    public MemberRole Role { get; }
+    public required MemberRole Role { get; init; }
 
     /// <summary>Where the other members reach this one, such as <c>http://10.0.0.1:2380</c>.</summary>
-    public IReadOnlyList<string> PeerUrls { get; }
+    public required IReadOnlyList<string> PeerUrls { get; init; }
 
     /// <summary>
     /// Where clients reach this member, such as <c>http://10.0.0.1:2379</c>. The list is empty if it has advertised no
     /// address.
     /// </summary>
-    public IReadOnlyList<string> ClientUrls { get; }
+    public required IReadOnlyList<string> ClientUrls { get; init; }
+
+    internal static LoomMember Of(Member member) =>
+        new()
+        {
+            Id = member.Id,
+            Name = member.Name,
+            Datacenter = member.Datacenter,
+            Role = member.Role,
+            PeerUrls = member.PeerUrls,
+            ClientUrls = member.ClientUrls,
+        };
 
     internal static IReadOnlyList<LoomMember> AllOf(Configuration configuration) =>
-        [.. configuration.Members.Select(member => new LoomMember(member))];
+        [.. configuration.Members.Select(Of)];
 }

@@ -33,7 +33,7 @@ public sealed class LoomOptions
     public string Name { get; set; } = "";
 
     /// <summary>
-    /// The datacenter or zone in which this member runs. By default it is taken from <see cref="InitialCluster"/>, or
+    /// The datacenter or zone in which this member runs. Default null: it is taken from <see cref="InitialCluster"/>, or
     /// else it is the name of the member. A value that differs from that list is an error.
     /// </summary>
     public string? Datacenter { get; set; }
@@ -330,8 +330,9 @@ public sealed class LoomOptions
     public long RestoreRevisionBump { get; set; } = LoomBackup.DefaultRevisionBump;
 
     /// <summary>
-    /// Ids of clusters, in hexadecimal digits. An empty member forms no cluster while the place of its backups holds those
-    /// of a cluster that is not named here. Default empty.
+    /// The ids, in hexadecimal, of earlier clusters whose backups you do not want to restore. A member without data refuses
+    /// to form a new cluster while it finds backups of any other cluster, because its data may just have been lost.
+    /// Default empty.
     /// </summary>
     public IReadOnlyList<string> IgnoreBackupsOf { get; set; } = [];
 

@@ -173,7 +173,13 @@ internal sealed record SharedSetting(
 
     /// <summary>The value that a member with these options goes by.</summary>
     public ClusterSetting Describe(Configuration cluster, LoomOptions own) =>
-        new(Name, cluster.Setting(Name) ?? Own(own), isClusterWide: cluster.Setting(Name) is not null, Values);
+        new()
+        {
+            Name = Name,
+            Value = cluster.Setting(Name) ?? Own(own),
+            IsClusterWide = cluster.Setting(Name) is not null,
+            AllowedValues = Values,
+        };
 
     private static string? ParseDelay(string text, RangeOption<TimeSpan> option) =>
         ClusterSettings.Duration(text) is { TotalHours: <= 500 } delay && !option.IsTooSmall(delay)

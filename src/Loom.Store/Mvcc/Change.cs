@@ -11,7 +11,8 @@ internal readonly record struct Change(
     long Lease
 )
 {
-    public KeyValue ToPair() => new(Key, Value, new Revision(Create), new Revision(At.Main), Version, Lease);
+    public KeyValue ToPair() =>
+        new(Key, Value, new Revision(Create), new Revision(At.Main), Version, new LeaseId(Lease));
 
     /// <summary>As the index will know it. Its record is not written yet, so its mark has a size and no hash.</summary>
     public KeyHead ToHead() =>

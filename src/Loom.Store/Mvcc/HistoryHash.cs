@@ -109,7 +109,7 @@ internal static class HistoryHash
         AppendNumber(ref crc, 3, pair.ModRevision.Number);
         AppendNumber(ref crc, 4, pair.Version);
         AppendBytes(ref crc, 5, pair.Value.Span);
-        AppendNumber(ref crc, 6, pair.Lease);
+        AppendNumber(ref crc, 6, pair.Lease.Number);
     }
 
     private static void AppendBytes(ref uint crc, int field, ReadOnlySpan<byte> bytes)

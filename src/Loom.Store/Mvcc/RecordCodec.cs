@@ -91,7 +91,7 @@ internal static class RecordCodec
             new Revision(BinaryPrimitives.ReadInt64LittleEndian(span[1..])),
             new Revision(at.Main),
             BinaryPrimitives.ReadInt64LittleEndian(span[9..]),
-            BinaryPrimitives.ReadInt64LittleEndian(span[17..])
+            new LeaseId(BinaryPrimitives.ReadInt64LittleEndian(span[17..]))
         );
     }
 

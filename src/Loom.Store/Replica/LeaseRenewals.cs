@@ -126,7 +126,13 @@ internal sealed class LeaseRenewals(
                 {
                     batch
                         .Leases[ids[i]]
-                        .SetResult(new LeaseRenewal(result.Revision, ids[i], TimeSpan.FromSeconds(result.Seconds[i])));
+                        .SetResult(
+                            new LeaseRenewal(
+                                result.Revision,
+                                new LeaseId(ids[i]),
+                                TimeSpan.FromSeconds(result.Seconds[i])
+                            )
+                        );
                 }
             }
             // Every error goes to the callers: this task is not awaited.

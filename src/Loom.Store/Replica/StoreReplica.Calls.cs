@@ -75,9 +75,7 @@ internal sealed partial class StoreReplica
             throw NodeErrors.ResponseTooLarge(bytes, most);
         }
 
-        Task? losers = command is TransactionCommand { Transaction: var own }
-            ? Machine.Contended.Yield(own, cancellationToken)
-            : null;
+        Task? losers = Machine.Contended.Yield(command, cancellationToken);
         return losers is not null || CommandWriter.ReadsValues(command)
             ? ProposeIfReadableAsync(command, write, losers ?? Task.CompletedTask, cancellationToken)
             : AdmitAsync(command, write, cancellationToken);

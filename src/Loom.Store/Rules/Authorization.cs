@@ -111,7 +111,7 @@ internal static class Authorization
     private static bool IsPermitted(PutOperation put, Grants grants) =>
         grants.MayWrite(KeyRange.Single(put.Key))
         && (!ShowsPrevious(put.IncludePrevious || put.Adds) || grants.MayRead(KeyRange.Single(put.Key)))
-        && (put.Lease == 0 || grants.MayUse(put.Lease));
+        && (put.Lease == LeaseId.None || grants.MayUse(put.Lease.Number));
 
     private static bool IsPermitted(DeleteOperation delete, Grants grants) =>
         grants.MayWrite(delete.Range) && (!ShowsPrevious(delete.IncludePrevious) || grants.MayRead(delete.Range));

@@ -63,7 +63,7 @@ internal static class CompareRule
             CompareTarget.Create => pair.CreateRevision.Number.CompareTo(compare.Number),
             CompareTarget.Mod => pair.ModRevision.Number.CompareTo(compare.Number),
             CompareTarget.Value => pair.Value.Span.SequenceCompareTo(compare.Value.Span),
-            CompareTarget.Lease => pair.Lease.CompareTo(compare.Number),
+            CompareTarget.Lease => pair.Lease.Number.CompareTo(compare.Number),
             _ => 0, // an unknown target compares as equal, as in etcd
         };
 

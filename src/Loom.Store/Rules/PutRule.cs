@@ -29,7 +29,7 @@ internal static class PutRule
 
     /// <summary>The lease must be there; one that is due and has not ended yet is.</summary>
     public static LoomErrorCode CheckLease(PutOperation put, LeaseTable leases) =>
-        put.Lease != 0 && !leases.TryFind(put.Lease, out _) ? LoomErrorCode.LeaseNotFound : 0;
+        put.Lease != LeaseId.None && !leases.TryFind(put.Lease.Number, out _) ? LoomErrorCode.LeaseNotFound : 0;
 
     /// <summary>Keeping a value or lease needs one.</summary>
     public static LoomErrorCode CheckKey(PutOperation put, IReadState state) =>
@@ -69,7 +69,7 @@ internal static class PutRule
             value,
             exists ? head.Create : revision,
             version,
-            put.KeepLease || put.Adds ? previous?.Lease ?? 0 : put.Lease
+            put.KeepLease || put.Adds ? previous?.Lease.Number ?? 0 : put.Lease.Number
         );
         result = wantsResult
             ? new PutResult { Revision = new Revision(revision), Previous = put.IncludePrevious ? previous : null }

@@ -53,7 +53,14 @@ internal sealed class ResponsePage(bool isKeysOnly)
         {
             held += key.Length;
             known!.Add(
-                new KeyValue(key, default, new Revision(head.Create), new Revision(head.At.Main), head.Version, 0)
+                new KeyValue(
+                    key,
+                    default,
+                    new Revision(head.Create),
+                    new Revision(head.At.Main),
+                    head.Version,
+                    LeaseId.None
+                )
             );
         }
 

@@ -69,7 +69,7 @@ internal sealed class WatcherReader(WatchHub hub)
         return new WatchBatch(new Revision(step.Revision), events)
         {
             StoreRevision = new Revision(step.Current),
-            IsHistory = step.IsHistory,
+            IsCatchingUp = step.IsHistory,
         };
     }
 

@@ -337,9 +337,9 @@ internal sealed class DenialTests
         await auth.GrantPermissionAsync("a", new(PermissionKind.ReadWrite, KeyRange.Prefix("a/")));
         await auth.GrantPermissionAsync("a", new(PermissionKind.Write, KeyRange.Single("w"u8.ToArray())));
         await auth.GrantRoleAsync("ann", "a");
-        await node.Store.Leases.GrantAsync(TimeSpan.FromHours(1), 21);
-        await node.Store.Leases.GrantAsync(TimeSpan.FromHours(1), 22);
-        await node.Store.PutAsync("z"u8.ToArray(), "1"u8.ToArray(), 21);
+        await node.Store.Leases.GrantAsync(TimeSpan.FromHours(1), new LeaseId(21));
+        await node.Store.Leases.GrantAsync(TimeSpan.FromHours(1), new LeaseId(22));
+        await node.Store.PutAsync("z"u8.ToArray(), "1"u8.ToArray(), new LeaseId(21));
         await node.Store.PutAsync("a/1"u8.ToArray(), "1"u8.ToArray());
         await auth.EnableAsync();
         ann = await LoginAsync("ann");

@@ -39,9 +39,12 @@ internal sealed class RecipeTests
         await using TestNode node = await TestNode.StartAsync();
         Locks.Lock.LockClient locks = new(node.Channel);
         Locks.LockResponse held = await locks.LockAsync(new Locks.LockRequest { Name = B("a") }, Timeout);
-        long lease = (await node.Store.Leases.ListAsync()).Ids.Single();
+        long lease = ((await node.Store.Leases.ListAsync()).Ids.Single()).Number;
         Assert.That(held.Key.ToStringUtf8(), Is.EqualTo($"a/{lease:x}"));
-        Assert.That((await node.Store.Leases.GetAsync(lease)).TimeToLive, Is.EqualTo(TimeSpan.FromSeconds(60)));
+        Assert.That(
+            (await node.Store.Leases.GetAsync(new LeaseId(lease))).TimeToLive,
+            Is.EqualTo(TimeSpan.FromSeconds(60))
+        );
         using CancellationTokenSource cancel = new();
         Task waiting = locks
             .LockAsync(new Locks.LockRequest { Name = B("a") }, cancellationToken: cancel.Token)
@@ -151,8 +154,8 @@ internal sealed class RecipeTests
             )
             .ResponseAsync;
         await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 3);
-        await node.Store.Leases.RevokeAsync(2);
-        await node.Store.Leases.RevokeAsync(3);
+        await node.Store.Leases.RevokeAsync(new LeaseId(2));
+        await node.Store.Leases.RevokeAsync(new LeaseId(3));
         Assert.That(
             (await Assert.ThrowsAsync<RpcException>(() => locking))!.Status,
             Is.EqualTo(new Status(StatusCode.Unknown, "mutex: session is expired")).Using<Status>(SameStatus)
@@ -180,7 +183,7 @@ internal sealed class RecipeTests
             .LockAsync(new Locks.LockRequest { Name = B("shared"), Lease = 5 }, Timeout)
             .ResponseAsync;
         await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 3);
-        Task<LockHandle> again = new LoomLock(node.Store, "shared").AcquireAsync().AsTask();
+        Task<LockHandle> again = new LoomLock(node.Store, "shared").AcquireAsync();
         await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 4);
         Assert.That(service.IsCompleted, Is.False);
         await library.DisposeAsync();

@@ -23,7 +23,7 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
         await Task.WhenAll(
             Enumerable
                 .Range(0, Callers)
-                .Select(_ => Store.CommitAsync(async t => t.Put(map, "n", await map.GetAsync("n") + 1)).AsTask())
+                .Select(_ => Store.CommitAsync(async t => t.Put(map, "n", await map.GetAsync("n") + 1)))
         );
 
         Assert.That(await map.GetAsync("n"), Is.EqualTo(Callers));
@@ -38,15 +38,18 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
 
         await Store.CommitAsync(t =>
         {
-            t.Put(map, 1, "bob").Put(map, 2, "ann").Delete(map, 1).Put(Prefix + "n", 1);
-            _ = t.UpdateAsync<int>(Prefix + "n", n => n * 10).AsTask();
-            _ = t.UpdateAsync<int>(Prefix + "n", n => n + 2).AsTask();
-            _ = t.UpdateAsync<int>(Prefix + "m", m => m + 1).AsTask();
+            t.Put(map, 1, "bob");
+            t.Put(map, 2, "ann");
+            t.Delete(map, 1);
+            t.Put(Prefix + "n", 1);
+            _ = t.UpdateAsync<int>(Prefix + "n", n => n * 10);
+            _ = t.UpdateAsync<int>(Prefix + "n", n => n + 2);
+            _ = t.UpdateAsync<int>(Prefix + "m", m => m + 1);
             t.Put(Prefix + "m", 7);
         });
 
         Assert.That(
-            (await byName.All().ToPageAsync(10)).Records.Select(one => $"{one.Key}={one.Value}"),
+            (await byName.All().ToPageAsync(10)).Items.Select(one => $"{one.Key}={one.Value}"),
             Is.EqualTo(new[] { "2=ann" })
         );
         Assert.That(await byName.All().CountAsync(), Is.EqualTo(1));
@@ -61,9 +64,11 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
         map.AddIndex("name", name => name, unique: true);
         await map.PutAsync(1, "ann");
 
-        await RefusedAsync(LoomErrorCode.UniqueViolation, async () =>
-            await Store.CommitAsync(t => t.Put(Prefix + "beside", 1).Put(map, 2, "ann"))
-        );
+        await RefusedAsync(LoomErrorCode.UniqueViolation, async () => await Store.CommitAsync(t =>
+            {
+                t.Put(Prefix + "beside", 1);
+                t.Put(map, 2, "ann");
+            }));
 
         Assert.That(await Store.GetAsync(Prefix + "beside"), Is.Null);
     }
@@ -72,20 +77,21 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
     public async Task A_conflict_under_a_condition_of_the_caller_runs_the_function_again()
     {
         int runs = 0;
-        TransactionResult result = await Store.CommitAsync(async t =>
+        int sum = await Store.CommitAsync(async t =>
         {
             int[] read = await Task.WhenAll(
                 Enumerable.Range(0, 20).Select(i => t.GetAsync<int>($"{Prefix}k/{i}").AsTask())
             );
             if (++runs == 1)
             {
-                await OutsideAsync(() => Store.PutAsync(Prefix + "k/19", 5).AsTask());
+                await OutsideAsync(() => Store.PutAsync(Prefix + "k/19", 5));
             }
 
-            t.When(Conditions.Missing(Prefix + "sum")).Put(Prefix + "sum", read.Sum());
+            t.Put(Prefix + "sum", read.Sum());
+            return read.Sum();
         });
 
-        Assert.That((result.Succeeded, runs, await Store.GetAsync<int>(Prefix + "sum")), Is.EqualTo((true, 2, 5)));
+        Assert.That((sum, runs, await Store.GetAsync<int>(Prefix + "sum")), Is.EqualTo((5, 2, 5)));
     }
 
     [Test]
@@ -116,7 +122,7 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
         Assert.That(await Store.GetAsync<string>(Prefix + "raw"), Is.EqualTo(ETag));
         Assert.That(Text((await Store.GetAsync(Key("text")))!.Value), Is.EqualTo(ETag));
         Assert.That(
-            (await Store.CommitAsync(t => t.When(Conditions.Value(Prefix + "raw") == ETag))).Succeeded,
+            (await Store.TransactAsync(t => t.When(Conditions.Value(Prefix + "raw") == ETag))).Succeeded,
             Is.True
         );
     }

@@ -13,7 +13,7 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
         Revision first = await PutAsync("a", "1");
         PutResult second = await Store.PutAsync(new PutOperation(Key("a"), Bytes("2")) { IncludePrevious = true });
 
-        Assert.That((Show(second.Previous), second.Deduplicated), Is.EqualTo(("a=1", false)));
+        Assert.That((Show(second.Previous), second.WasConfirmedByRetry), Is.EqualTo(("a=1", false)));
         ReadConsistency[] all =
         [
             ReadConsistency.Local,
@@ -34,12 +34,12 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
     }
 
     [Test]
-    public async Task Writes_of_one_key_keep_the_order_of_their_calls()
+    public async Task Of_concurrent_writes_of_one_key_the_one_with_the_highest_revision_stays()
     {
         Revision[] revisions = await Task.WhenAll(Enumerable.Range(1, 20).Select(i => PutAsync("a", $"{i}")));
 
-        Assert.That(revisions, Is.Ordered.And.Unique);
-        Assert.That(await ShowAllAsync(), Is.EqualTo("a=20"));
+        Assert.That(revisions, Is.Unique);
+        Assert.That(await ShowAllAsync(), Is.EqualTo($"a={Array.IndexOf(revisions, revisions.Max()) + 1}"));
     }
 
     [Test]
@@ -81,17 +81,19 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
         Revision at = await PutAsync("a", "1");
         Transaction inner = new([Missing(Key("a"))], [], [new PutOperation(Key("b"), Bytes("2"))]);
 
-        TransactionResult taken = await Store.CommitAsync(t =>
+        TransactionResult taken = await Store.TransactAsync(t =>
             t.When(Value(Key("a")) == "1")
                 .When(ModRevision(Key("a")) == at)
                 .When(Lease(Key("a")) == 0)
-                .Nested(inner)
-                .Get(Key("b"))
+                .Add(new NestedOperation(inner))
+                .AddRead(KeyRange.Single(Key("b")))
         );
-        TransactionResult other = await Store.CommitAsync(t =>
-            t.When(Conditions.Version(Key("a")) > 1).Delete(All).Otherwise().Get(Key("a"))
+        TransactionResult other = await Store.TransactAsync(t =>
+            t.When(Conditions.Version(Key("a")) > 1).Delete(All).Otherwise().AddRead(KeyRange.Single(Key("a")))
         );
-        TransactionResult read = await Store.CommitAsync(t => t.When(CreateRevision(Key("a")) < at.Next).Get(Key("b")));
+        TransactionResult read = await Store.TransactAsync(t =>
+            t.When(CreateRevision(Key("a")) < at.Next).AddRead(KeyRange.Single(Key("b")))
+        );
 
         TransactionResult nested = (TransactionResult)taken.Results[0];
         Assert.That((taken.Succeeded, nested.Succeeded, nested.Revision), Is.EqualTo((true, false, taken.Revision)));
@@ -120,7 +122,7 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
             await Store.PutAsync(Key("b"), new byte[5 << 20])
         );
         await RefusedAsync(LoomErrorCode.LeaseNotFound, async () =>
-            await Store.PutAsync(Key("b"), Bytes("1"), lease: 7)
+            await Store.PutAsync(Key("b"), Bytes("1"), lease: new LeaseId(7))
         );
         await RefusedAsync(LoomErrorCode.KeyNotFound, async () =>
             await Store.PutAsync(new PutOperation(Key("b"), default) { KeepValue = true })
@@ -157,7 +159,11 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
         Revision before = await PutAsync("a", "0");
         IAsyncEnumerable<WatchBatch> watch = Store.WatchAsync(new WatchQuery(All) { IncludePrevious = true });
         await PutAsync("a", "1");
-        TransactionResult both = await Store.CommitAsync(t => t.Delete(Key("a")).Put(Key("b"), Bytes("2")));
+        Revision both = await Store.CommitAsync(t =>
+        {
+            t.Delete(Key("a"));
+            t.Put(Key("b"), Bytes("2"));
+        });
 
         List<WatchEvent> events = await FirstAsync(Events(watch), 3);
         List<WatchEvent> deletes = await FirstAsync(
@@ -169,10 +175,7 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
             events.Select(one => $"{one.Kind} {Show(one.KeyValue)} {Show(one.Previous)}"),
             Is.EqualTo(["Put a=1 a=0", "Delete a= a=1", "Put b=2 none"])
         );
-        Assert.That(
-            (deletes[0].Kind, deletes[0].KeyValue.ModRevision),
-            Is.EqualTo((WatchEventKind.Delete, both.Revision))
-        );
+        Assert.That((deletes[0].Kind, deletes[0].KeyValue.ModRevision), Is.EqualTo((WatchEventKind.Delete, both)));
     }
 
     [Test]
@@ -211,7 +214,7 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
         LeaseGrant lease = await Store.Leases.GrantAsync(hour);
         await Store.PutAsync(Key("a"), Bytes("1"), lease.Id);
 
-        LeaseState state = await Store.Leases.GetAsync(lease.Id, keys: true);
+        LeaseState state = await Store.Leases.GetAsync(lease.Id, includeKeys: true);
         Assert.That(
             (lease.TimeToLive, state.Exists, state.TimeToLive, Text(state.Keys.Single())),
             Is.EqualTo((hour, true, hour, Prefix + "a"))

@@ -18,7 +18,7 @@ public sealed class ChildTests
         {
             Interlocked.Increment(ref runs);
             job.SetResult(2 * job.GetPayload<int>());
-            await (job.GetPayload<int>() % 100 == 0 ? job.FailAsync("no", retry: false, ct) : default);
+            await (job.GetPayload<int>() % 100 == 0 ? job.FailAsync("no", retry: false, ct) : Task.CompletedTask);
         };
         queue["main"] = async (job, _) =>
         {

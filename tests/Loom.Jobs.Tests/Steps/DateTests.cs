@@ -88,7 +88,7 @@ internal sealed class DateTests
             await job.SleepAsync("pause", FromHours(5));
         };
 
-        JobInfo job = await queue.BeginAsync(new() { MaxAttempts = 1 }, FromHours(7));
+        JobInfo job = await queue.BeginAsync(new() { MaxAttempts = 1 }, FromHours(6.5));
 
         Assert.That((job.State, queue.Notes), Is.EqualTo((JobState.Done, "child after 1 h")));
     }

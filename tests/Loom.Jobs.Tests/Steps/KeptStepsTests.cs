@@ -148,7 +148,7 @@ public sealed class KeptStepsTests
         await queue.Jobs.CancelAsync(Id);
         await queue.EndAsync();
 
-        Assert.That(await queue.Jobs.SkipUndoAsync(Id));
+        Assert.That(await queue.Jobs.SkipFailedUndoAsync(Id));
 
         Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(JobState.Cancelled));
         Assert.That(
@@ -167,7 +167,7 @@ public sealed class KeptStepsTests
         await queue.Jobs.CancelAsync(Id);
         await queue.RunAsync();
 
-        await queue.Jobs.SkipUndoAsync(Id);
+        await queue.Jobs.SkipFailedUndoAsync(Id);
 
         Assert.That((await queue.RunAsync()).IsUndone);
     }
@@ -226,7 +226,7 @@ public sealed class KeptStepsTests
         while (await queue.RunAsync() is { State: JobState.Dead } dead && namesA.Count < 3)
         {
             namesA.Add(dead.Error!.Contains("child 'a'", StringComparison.Ordinal));
-            await queue.Jobs.SkipUndoAsync(Id);
+            await queue.Jobs.SkipFailedUndoAsync(Id);
         }
 
         Assert.That(namesA, Is.EquivalentTo([true, false]));
@@ -286,7 +286,7 @@ public sealed class KeptStepsTests
             await job.SleepAsync("pause", FromDays(1));
         };
         await queue.BeginAsync(new() { MaxAttempts = 1 });
-        Assert.That(await queue.Jobs.SkipUndoAsync(Id), Is.False);
+        Assert.That(await queue.Jobs.SkipFailedUndoAsync(Id), Is.False);
 
         hasUndo = false;
         await queue.Jobs.CancelAsync(Id);
@@ -294,7 +294,7 @@ public sealed class KeptStepsTests
         await queue.Jobs.RetryAsync(Id);
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "network, vm")));
 
-        Assert.That(await queue.Jobs.SkipUndoAsync(Id));
+        Assert.That(await queue.Jobs.SkipFailedUndoAsync(Id));
         Assert.That(
             ((await queue.RunAsync()).State, queue.Notes),
             Is.EqualTo((JobState.Cancelled, "network, vm, undo network"))
@@ -389,7 +389,7 @@ public sealed class KeptStepsTests
                 job.SetResult(new Stack<int>([1, 2]));
             }
 
-            await (completes ? job.CompleteAsync(ct) : default);
+            await (completes ? job.CompleteAsync(ct) : Task.CompletedTask);
         };
 
         JobInfo dead = await queue.BeginAsync(advance: FromDays(3));

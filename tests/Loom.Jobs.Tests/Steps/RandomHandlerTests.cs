@@ -141,7 +141,7 @@ public sealed class RandomHandlerTests
             string name = Guid.NewGuid().ToString();
             lock (workers)
             {
-                workers[name] = queue.Start(options => (options.Name, options.TakeoverDelay) = (name, Zero));
+                workers[name] = queue.Start(options => (options.Name, options.RepeatedCrashDelay) = (name, Zero));
             }
         }
 

@@ -45,7 +45,9 @@ public sealed class ReplayTests
             await job.SleepAsync("close", FromDays(2));
         };
         await queue.BeginAsync(advance: FromDays(1));
-        await Wait.UntilAsync(async () => (await queue.RunAsync()).WaitsFor is not null && queue.Notes == "escalate");
+        await Wait.UntilAsync(async () =>
+            (await queue.RunAsync()).WaitDescription is not null && queue.Notes == "escalate"
+        );
 
         await queue.Jobs.SignalAsync(StepQueue.Id, "approve", true);
         await queue.Test.RunJobsAsync();
@@ -68,12 +70,12 @@ public sealed class ReplayTests
             await job.SleepAsync("close", FromDays(2));
         };
         await queue.EnqueueAsync();
-        await (isEarly ? queue.Jobs.SignalAsync(StepQueue.Id, "approve", true) : default);
+        await (isEarly ? queue.Jobs.SignalAsync(StepQueue.Id, "approve", true) : Task.CompletedTask);
         queue.Start();
         await Wait.UntilAsync(async () => (await queue.Jobs.ListStepsAsync(StepQueue.Id)).Count >= 2);
         await queue.Jobs.SignalAsync(StepQueue.Id, "approve", true);
         await queue.RunAsync(FromSeconds(1));
-        await Wait.UntilAsync(async () => (await queue.RunAsync()).WaitsFor?.Contains("close") == true);
+        await Wait.UntilAsync(async () => (await queue.RunAsync()).WaitDescription?.Contains("close") == true);
 
         await Wait.UntilAsync(async () => (await queue.RunAsync(FromDays(1))).EndedAt is not null);
 

@@ -65,7 +65,7 @@ internal sealed class StepSampleTests
             job.SetResult((await approval).By);
             // end
         };
-        Assert.That((await queue.BeginAsync()).WaitsFor, Is.EqualTo("signal 'approve', signal 'withdraw'"));
+        Assert.That((await queue.BeginAsync()).WaitDescription, Is.EqualTo("signal 'approve', signal 'withdraw'"));
 
         await (
             signal switch

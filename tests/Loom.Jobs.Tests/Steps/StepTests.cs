@@ -338,7 +338,7 @@ public sealed class StepTests
                 });
                 return queue.Note("try");
             });
-        Assert.That((await queue.BeginAsync()).WaitsFor, Is.EqualTo("step 'take'"));
+        Assert.That((await queue.BeginAsync()).WaitDescription, Is.EqualTo("step 'take'"));
 
         await queue.Test.Store.PutAsync("stock", 1);
 
@@ -357,7 +357,7 @@ public sealed class StepTests
         queue["main"] = async (job, ct) =>
         {
             _ = job.StepAsync("mail", _ => ++tries < 3 ? throw new IOException("busy") : queue.Note("mail"));
-            await (callsComplete ? job.CompleteAsync(ct) : default);
+            await (callsComplete ? job.CompleteAsync(ct) : Task.CompletedTask);
         };
 
         Assert.That((await queue.BeginAsync()).State, Is.EqualTo(JobState.Waiting));

@@ -63,7 +63,7 @@ internal sealed class ValueTaskTests
         await using StepQueue queue = new();
         queue["main"] = (job, _) =>
             hasResult
-                ? job.StepAsync("s", _ => Task.FromResult(ValueTask.FromResult(1)))
+                ? job.StepAsync("s", _ => Task.FromResult(new ValueTask<int>(1)))
                 : job.StepAsync("s", _ => Task.FromResult(ValueTask.CompletedTask));
 
         JobInfo job = await queue.BeginAsync();

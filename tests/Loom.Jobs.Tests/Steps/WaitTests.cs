@@ -18,7 +18,7 @@ public sealed class WaitTests
         await using StepQueue queue = new((job, _) => job.SleepAsync("pause", FromDays(3)));
 
         JobInfo waiting = await queue.BeginAsync(advance: FromDays(3) - FromSeconds(1));
-        Assert.That((waiting.State, waiting.WaitsFor), Is.EqualTo((JobState.Waiting, "sleep 'pause'")));
+        Assert.That((waiting.State, waiting.WaitDescription), Is.EqualTo((JobState.Waiting, "sleep 'pause'")));
         JobInfo done = await queue.RunAsync(FromSeconds(1));
 
         Assert.That((done.State, done.Attempts, done.EndedAt), Is.EqualTo((JobState.Done, 1, waiting.DueAt)));
@@ -41,10 +41,10 @@ public sealed class WaitTests
         await queue.RunAsync();
 
         Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("declined"));
-        Assert.That((await queue.InfoAsync("other")).WaitsFor, Is.EqualTo("signal 'approve'"));
+        Assert.That((await queue.InfoAsync("other")).WaitDescription, Is.EqualTo("signal 'approve'"));
         await queue.EnqueueAsync(new() { ReplaceExisting = true });
         Assert.That(
-            (await queue.RunAsync()).WaitsFor,
+            (await queue.RunAsync()).WaitDescription,
             Is.EqualTo("signal 'approve'"),
             "nor does a later job with its id"
         );

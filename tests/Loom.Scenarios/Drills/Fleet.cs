@@ -74,7 +74,7 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
         Dictionary<string, KeyValue> stored = await ReadAsync(target);
         await Parallel.ForEachAsync(
             (await ReadAsync(source)).Where(one => !stored.ContainsKey(one.Key)),
-            async (one, token) => await target.PutAsync(one.Value.Key, one.Value.Value, 0, token)
+            async (one, token) => await target.PutAsync(one.Value.Key, one.Value.Value, LeaseId.None, token)
         );
     }
 
@@ -189,7 +189,7 @@ internal sealed class Fleet(string[] members, string observer) : IAsyncDisposabl
     {
         int number = Interlocked.Increment(ref begun);
         Revision written = await clients[client]
-            .PutAsync(Encoding.ASCII.GetBytes(KeyOf(number)), ValueOf(number), 0, stopWriting.Token);
+            .PutAsync(Encoding.ASCII.GetBytes(KeyOf(number)), ValueOf(number), LeaseId.None, stopWriting.Token);
         acknowledged[number] = written.Number;
         Volatile.Write(ref lastWritten[client], number);
     }

@@ -25,9 +25,7 @@ public sealed class FollowingTests
         ILoomStore[] fleet = [observer, await site.ConnectAsync()];
         LockHandle[] locks =
         [
-            .. await Task.WhenAll(
-                fleet.Select((one, i) => new LoomLock(one, $"lock{i}", Lasting).AcquireAsync().AsTask())
-            ),
+            .. await Task.WhenAll(fleet.Select((one, i) => new LoomLock(one, $"lock{i}", Lasting).AcquireAsync())),
         ];
         await PutAsync(observer, "k/kept");
         string backup = site.Save();
@@ -49,10 +47,7 @@ public sealed class FollowingTests
                 Throws.InstanceOf<FenceLostException>()
             );
             await held.DisposeAsync();
-            await using LockHandle next = await new LoomLock(store, held.Name)
-                .AcquireAsync()
-                .AsTask()
-                .WaitAsync(Wait.Timeout);
+            await using LockHandle next = await new LoomLock(store, held.Name).AcquireAsync().WaitAsync(Wait.Timeout);
             Assert.That(next.FencingToken, Is.GreaterThan(held.FencingToken));
             Assert.That(await KeysAsync(store, "k/"), Is.EqualTo(["k/kept"]));
         }
@@ -202,11 +197,10 @@ public sealed class FollowingTests
                 hasRead.TrySetResult();
                 await mayCommit.Task;
                 t.Put("count", keys);
-            })
-            .AsTask();
+            });
         await hasRead.Task.WaitAsync(Wait.Timeout);
         await site.FreezeAsync();
-        Task[] writes = [.. fleet.Select(store => store.PutAsync("k/in-flight", "1").AsTask())];
+        Task[] writes = [.. fleet.Select(store => store.PutAsync("k/in-flight", "1"))];
 
         // This client returns only when the new history has passed its revision and its index.
         toClient.Freeze();

@@ -83,7 +83,7 @@ public sealed class HostedFollowingTests
 
         async Task UntilStoredAsync() =>
             _ = await Wait.UntilAsync(
-                () => UntilServedAsync(async () => await new JobQueue(other, "work").ListSchedulesAsync()),
+                () => UntilServedAsync(() => new JobQueue(other, "work").ListSchedulesAsync()),
                 schedules => schedules.Count == 1
             );
     }

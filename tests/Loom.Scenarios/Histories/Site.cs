@@ -43,6 +43,8 @@ internal sealed class Site(ProcessCluster cluster) : IAsyncDisposable
         return result;
     }
 
+    public static Task<T> UntilServedAsync<T>(Func<Task<T>> call) => UntilServedAsync(() => new ValueTask<T>(call()));
+
     public static Task<Revision> PutAsync(ILoomStore store, string key, string value = "1") =>
         UntilServedAsync(() => store.PutAsync(key, value));
 

@@ -60,11 +60,14 @@ internal sealed class RandomTransactions
             );
             try
             {
-                TransactionResult result = await store.CommitAsync(
-                    async t => record = await RunAsync(t, record),
+                Revision committed = await store.CommitAsync(
+                    async t =>
+                    {
+                        record = await RunAsync(t, record);
+                    },
                     CancellationToken.None
                 );
-                record = record with { Ended = Stopwatch.GetTimestamp(), Revision = result.Revision.Number };
+                record = record with { Ended = Stopwatch.GetTimestamp(), Revision = committed.Number };
                 await Console.Out.WriteLineAsync($"{name} {JsonSerializer.Serialize(record)}");
             }
             catch (LoomException exception)
@@ -153,7 +156,7 @@ internal sealed class RandomTransactions
         }
 
         LoomQuery<int, Row> query =
-            step.Kind == StepKind.Index ? byGroup.EqualTo(step.Number) : rows.Between(step.Key, step.Number);
+            step.Kind == StepKind.Index ? byGroup.EqualTo(step.Number) : rows.InRange(step.Key, step.Number);
         query = t?.Query(query) ?? query;
         if (step.Kind == StepKind.Count)
         {
@@ -163,6 +166,6 @@ internal sealed class RandomTransactions
         LoomPage<int, Row> page = await (
             step.Kind == StepKind.Last ? query.Descending().ToPageAsync(1) : query.ToPageAsync(Keys)
         );
-        return [.. page.Records.Select(record => $"{record.Key}={record.Value.Stamp}")];
+        return [.. page.Items.Select(record => $"{record.Key}={record.Value.Stamp}")];
     }
 }

@@ -141,10 +141,7 @@ public sealed class SerializabilityTests
         LoomMap<int, Row> rows = new(observer, map);
         LoomIndex<int, int, Row> byGroup = rows.AddIndex("group", row => row.Group);
         LoomPage<int, Row> stored = await rows.All().AtRevision(end).ToPageAsync(100);
-        Assert.That(
-            stored.Records.ToDictionary(record => record.Key, record => record.Value),
-            Is.EqualTo(checker.Rows)
-        );
+        Assert.That(stored.Items.ToDictionary(record => record.Key, record => record.Value), Is.EqualTo(checker.Rows));
         Assert.That(await byGroup.All().AtRevision(end).CountAsync(), Is.EqualTo(checker.Rows.Count));
         TestContext.Out.WriteLine(
             $"{history.Count} transactions, {history.Values.Count(one => !one.Writes)} only read"

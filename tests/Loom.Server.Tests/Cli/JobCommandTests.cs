@@ -192,7 +192,7 @@ internal sealed class JobCommandTests
             await job.CallChildAsync("pack", "", new() { Kind = "Pack" });
             await job.FailAsync(await job.WaitForSignalAsync<string>("approve", TimeSpan.FromDays(3)), false, token);
         });
-        await RunningWorker.UntilAsync(shop, "o", job => job.WaitsFor == "signal 'approve'");
+        await RunningWorker.UntilAsync(shop, "o", job => job.WaitDescription == "signal 'approve'");
         Assert.That(
             (await RunAsync("show", "shop", "o")).Output,
             Does.Contain("waits for\tsignal 'approve'\n")

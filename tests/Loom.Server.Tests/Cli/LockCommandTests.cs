@@ -64,7 +64,7 @@ internal sealed class LockCommandTests : WithNode
     [TestCase("--wait 20ms", "the lock job was not free within 20ms")]
     public async Task A_caller_that_gives_up_leaves_the_queue(string option, string problem)
     {
-        await Node.Store.Leases.GrantAsync(TimeSpan.FromMinutes(10), 1);
+        await Node.Store.Leases.GrantAsync(TimeSpan.FromMinutes(10), new LeaseId(1));
         await LoomAsync("put job/1 holder --lease 1");
         CommandRun run = await LoomAsync($"lock job --ttl 600 -q {option}");
         Assert.That((run.Code, run.Error.Split('\n')[0]), Is.EqualTo((75, "error: " + problem)));
@@ -219,7 +219,7 @@ internal sealed class LockCommandTests : WithNode
         LoomLock deploy = new(Node.Store, "team/deploy", new() { TimeToLive = TimeSpan.FromMinutes(10) });
         await using LockHandle holder = await deploy.AcquireAsync();
         using CancellationTokenSource stop = new();
-        Task waiter = deploy.AcquireAsync(stop.Token).AsTask();
+        Task waiter = deploy.AcquireAsync(stop.Token);
         await Node.Store.PutAsync("no/claim"u8.ToArray(), default, holder.Lease);
 
         CommandRun list = await Wait.UntilAsync(

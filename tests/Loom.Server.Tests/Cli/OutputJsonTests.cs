@@ -25,7 +25,7 @@ internal sealed class OutputJsonTests
     [Test]
     public void Text_is_not_escaped_for_HTML_and_other_bytes_are_base64()
     {
-        KeyValue pair = new("<é>"u8.ToArray(), (byte[])[0xFB, 0xFF], default, default, Version: 3, Lease: 0);
+        KeyValue pair = new("<é>"u8.ToArray(), (byte[])[0xFB, 0xFF], default, default, version: 3, LeaseId.None);
         using StringWriter text = new();
         new DataWriter(text, OutputMode.Json, isTerminal: false).Json(PairOutput.Of(pair));
         Assert.That(

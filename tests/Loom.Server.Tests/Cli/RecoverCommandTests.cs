@@ -262,9 +262,7 @@ internal sealed partial class RecoverCommandTests
         {
             foreach (int[] some in Enumerable.Range(0, Records).Chunk(100))
             {
-                await Task.WhenAll(
-                    some.Select(i => store.PutAsync(BitConverter.GetBytes(i), new byte[8_000]).AsTask())
-                );
+                await Task.WhenAll(some.Select(i => store.PutAsync(BitConverter.GetBytes(i), new byte[8_000])));
             }
         }
 

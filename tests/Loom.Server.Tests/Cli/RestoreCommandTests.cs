@@ -420,9 +420,7 @@ internal sealed class RestoreCommandTests
         await using TestNode node = await TestNode.StartAsync();
         foreach (int[] some in Enumerable.Range(0, keys).Chunk(100))
         {
-            await Task.WhenAll(
-                some.Select(i => node.Store.PutAsync(BitConverter.GetBytes(i), new byte[bytes]).AsTask())
-            );
+            await Task.WhenAll(some.Select(i => node.Store.PutAsync(BitConverter.GetBytes(i), new byte[bytes])));
         }
 
         Assert.That((await CommandRun.OfAsync("backup", "save", path, "--endpoints", node.Endpoint)).Code, Is.Zero);

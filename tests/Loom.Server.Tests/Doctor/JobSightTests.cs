@@ -107,7 +107,11 @@ internal sealed class JobSightTests
     public async Task The_wait_counts_from_the_due_time_and_a_queue_without_a_worker_is_found()
     {
         // Enqueued ten hours ago, and due since two hours. It is still parked, because no worker has fired its timer.
-        JobQueue earlier = new((write, token) => store.TransactAsync(write, null, token), "mail", new TenHoursAgo());
+        JobQueue earlier = new(
+            (write, token) => new(store.TransactAsync(write, null, token)),
+            "mail",
+            new TenHoursAgo()
+        );
         await earlier.EnqueueAsync("", new() { Kind = "Send", Delay = TimeSpan.FromHours(8) });
         await DoctorRun.UntilAsync(run => run.Names("jobs-not-taken"), "--endpoints", url);
 

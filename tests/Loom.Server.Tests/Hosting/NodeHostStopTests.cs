@@ -1,6 +1,6 @@
-using System.Reflection;
 using Grpc.Net.Client;
 using Loom.Client.Protos.Etcd;
+using Loom.Raft;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.TestNodes;
@@ -30,27 +30,25 @@ internal sealed class NodeHostStopTests
             Store = new LoomOptions { DataDirectory = Path.GetTempPath() },
         };
         LoomStore inner = ImmediateNode.OpenStore();
-        ILoomReplica slow = DispatchProxy.Create<ILoomReplica, SlowStore>();
         FakeTimeProvider time = new();
-        ((SlowStore)slow).Inner = inner;
-        ((SlowStore)slow).Time = time;
+        SlowStore slow = new(inner, time);
         SharedText output = new();
         using CancellationTokenSource stop = new();
-        NodeHost host = new(settings, (_, _, _) => Task.FromResult(slow), output.Writer, time);
+        NodeHost host = new(settings, (_, _, _) => Task.FromResult<ILoomReplica>(slow), output.Writer, time);
         Task<int> run = host.RunAsync(stop.Token);
         using GrpcChannel channel = GrpcChannel.ForAddress($"http://127.0.0.1:{port}");
-        await ((SlowStore)slow).Ready.Task.WaitAsync(Timeout);
+        await slow.Ready.Task.WaitAsync(Timeout);
         Task<RangeResponse> endless = new KV.KVClient(channel)
             .RangeAsync(new RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("k") })
             .ResponseAsync;
-        await ((SlowStore)slow).Called.Task.WaitAsync(Timeout);
+        await slow.Called.Task.WaitAsync(Timeout);
 
         await stop.CancelAsync();
-        await ((SlowStore)slow).HandingOver.Task.WaitAsync(Timeout);
+        await slow.HandingOver.Task.WaitAsync(Timeout);
         time.Advance(TimeSpan.FromMilliseconds(900));
         Assert.That(output.Read, Does.Contain("leadership was not handed over").After(60_000, 10));
         time.Advance(TimeSpan.FromMilliseconds(1000));
-        await ((SlowStore)slow).Closing.Task.WaitAsync(Timeout);
+        await slow.Closing.Task.WaitAsync(Timeout);
         time.Advance(SlowStore.TimeToClose);
         Assert.That(await run.WaitAsync(Timeout), Is.Zero);
         Assert.That(output.Read(), Does.Contain("loom: stopped").And.Not.Contain("not closed within"));
@@ -59,13 +57,9 @@ internal sealed class NodeHostStopTests
     }
 
     /// <summary>The store's interface with three answers of its own; everything else is the inner store's.</summary>
-    internal class SlowStore : DispatchProxy
+    private sealed class SlowStore(ILoomReplica inner, TimeProvider time) : ForwardingStore(inner)
     {
         public static readonly TimeSpan TimeToClose = TimeSpan.FromMilliseconds(2400);
-
-        public TimeProvider Time { get; set; } = null!;
-
-        public ILoomReplica Inner { get; set; } = null!;
 
         public TaskCompletionSource Ready { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -75,58 +69,120 @@ internal sealed class NodeHostStopTests
 
         public TaskCompletionSource Closing { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        public override LoomStatus Status
         {
-            switch (targetMethod!.Name)
+            get
             {
-                case "get_Status":
-                    LoomStatus status = Inner.Status;
-                    Raft.Member self = status.Configuration.Members[0];
-                    return status with
+                LoomStatus status = base.Status;
+                Raft.Member self = status.Configuration.Members[0];
+                return status with
+                {
+                    Configuration = status.Configuration with
                     {
-                        Configuration = status.Configuration with
-                        {
-                            Members = [self, self with { Id = new MemberId(7), Name = "other" }],
-                        },
-                    };
-                case nameof(ILoomReplica.As):
-                    // As slow for every caller.
-                    return this;
-                // The start needs the real one, for the calls between members.
-                case "get_Cluster" when Ready.Task.IsCompleted:
-                    ILoomCluster cluster = Create<ILoomCluster, SlowCluster>();
-                    ((SlowCluster)cluster).Store = this;
-                    return cluster;
-                case nameof(ILoomReplica.RangeAsync):
-                    Called.TrySetResult();
-                    return new ValueTask<RangeResult>(new TaskCompletionSource<RangeResult>().Task);
-                case nameof(ILoomReplica.ReadBarrierAsync):
-                    Ready.TrySetResult();
-                    return targetMethod.Invoke(Inner, args);
-                case nameof(IAsyncDisposable.DisposeAsync):
-                    Task closed = Task.Delay(TimeToClose, Time);
-                    Closing.TrySetResult();
-                    return new ValueTask(closed);
-                default:
-                    return targetMethod.Invoke(Inner, args);
+                        Members = [self, self with { Id = new MemberId(7), Name = "other" }],
+                    },
+                };
+            }
+        }
+
+        // The start needs the real one, for the calls between members.
+        public override ILoomCluster Cluster =>
+            Ready.Task.IsCompleted ? new SlowCluster(base.Cluster, HandingOver) : base.Cluster;
+
+        // As slow for every caller.
+        public override ILoomReplica As(LoomIdentity identity) => this;
+
+        public override ValueTask<RangeResult> RangeAsync(
+            RangeQuery query,
+            ReadConsistency consistency,
+            CancellationToken cancellationToken = default
+        )
+        {
+            Called.TrySetResult();
+            return new(new TaskCompletionSource<RangeResult>().Task);
+        }
+
+        public override async ValueTask DisposeAsync()
+        {
+            Task closed = Task.Delay(TimeToClose, time);
+            Closing.TrySetResult();
+            await closed;
+            await base.DisposeAsync();
+        }
+
+        protected override void OnCall(string name)
+        {
+            if (name == nameof(ReadBarrierAsync))
+            {
+                Ready.TrySetResult();
             }
         }
     }
 
     /// <summary>Never finishes a transfer of leadership.</summary>
-    internal class SlowCluster : DispatchProxy
+    private sealed class SlowCluster(ILoomCluster inner, TaskCompletionSource handingOver) : ILoomCluster
     {
-        public SlowStore Store { get; set; } = null!;
+        public IReadOnlyList<LoomMember> Members => inner.Members;
 
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        public string ClusterToken => inner.ClusterToken;
+
+        public IReadOnlyList<ClusterSetting> Settings => inner.Settings;
+
+        public Task TransferLeadershipAsync(MemberId target, CancellationToken cancellationToken)
         {
-            if (targetMethod!.Name != nameof(ILoomCluster.TransferLeadershipAsync))
-            {
-                return targetMethod.Invoke(Store.Inner.Cluster, args);
-            }
-
-            Store.HandingOver.TrySetResult();
-            return Task.Delay(System.Threading.Timeout.Infinite, (CancellationToken)args![1]!);
+            handingOver.TrySetResult();
+            return Task.Delay(System.Threading.Timeout.Infinite, cancellationToken);
         }
+
+        public Task<LoomMember> AddMemberAsync(
+            string name,
+            IReadOnlyList<string> peerUrls,
+            string datacenter,
+            MemberRole role,
+            CancellationToken cancellationToken
+        ) => throw new NotSupportedException();
+
+        public Task PromoteMemberAsync(MemberId member, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
+        public Task DemoteMemberAsync(MemberId member, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
+        public Task RemoveMemberAsync(MemberId member, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
+        public Task UpdatePeerUrlsAsync(
+            MemberId member,
+            IReadOnlyList<string> peerUrls,
+            CancellationToken cancellationToken
+        ) => throw new NotSupportedException();
+
+        public Task<IReadOnlyList<LoomMember>> ChangeMembersAsync(
+            IReadOnlyList<MemberChange> changes,
+            string? acceptRisk,
+            CancellationToken cancellationToken
+        ) => throw new NotSupportedException();
+
+        public MemberChangePreview PreviewMemberChanges(IReadOnlyList<MemberChange> changes, string? acceptRisk) =>
+            throw new NotSupportedException();
+
+        public Task<SettingChange> ChangeSettingAsync(
+            string name,
+            string value,
+            string? acceptRisk,
+            CancellationToken cancellationToken
+        ) => throw new NotSupportedException();
+
+        public Task<SettingChange> PreviewSettingAsync(
+            string name,
+            string value,
+            string? acceptRisk,
+            CancellationToken cancellationToken
+        ) => throw new NotSupportedException();
+
+        public Task<Raft.Configuration> ChangeAsync(MembershipChange change, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
+        public MembershipPreview Preview(MembershipChange change) => throw new NotSupportedException();
     }
 }

@@ -256,7 +256,7 @@ internal sealed class AuthModel : IDisposable
         {
             PutOperation put => May(user, KeyRange.Single(put.Key), writes: true)
                 && (!put.IncludePrevious || May(user, KeyRange.Single(put.Key), writes: false))
-                && (put.Lease == 0 || MayUse(user, put.Lease)),
+                && (put.Lease == LeaseId.None || MayUse(user, put.Lease.Number)),
             DeleteOperation delete => May(user, delete.Range, writes: true)
                 && (!delete.IncludePrevious || May(user, delete.Range, writes: false)),
             RangeOperation range => May(user, range.Query.Range, writes: false),
@@ -354,7 +354,7 @@ internal sealed class AuthModel : IDisposable
         new(Key(), "v"u8.ToArray())
         {
             IncludePrevious = random.Below(4) == 0,
-            Lease = random.Below(3) == 0 ? 1 + random.Below(3) : 0,
+            Lease = new LeaseId(random.Below(3) == 0 ? 1 + random.Below(3) : 0),
         };
 
     private Transaction Transaction(int depth) =>

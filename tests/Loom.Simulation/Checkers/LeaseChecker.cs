@@ -40,7 +40,7 @@ internal sealed class LeaseChecker
                 : Refusal(LoomErrorCode.LeaseNotFound),
             LeaseRenewCommand renew => Renew(renew.Ids, entry.ClusterTime),
             LeaseExpireCommand expire => Expire(expire.Term == entry.Term ? expire.Ids : [], entry.ClusterTime),
-            PutCommand { Put.Lease: not 0 } put => Put(put.Put),
+            PutCommand { Put.Lease.Number: not 0 } put => Put(put.Put),
             TransactionCommand { Transaction.Compares: [{ Range.Start.Span: [(byte)LockUser.Queue, ..] } fence] } =>
                 Fence(fence.Number),
             _ => null,
@@ -68,12 +68,12 @@ internal sealed class LeaseChecker
 
     private Outcome Put(PutOperation put)
     {
-        if (!leases.ContainsKey(put.Lease))
+        if (!leases.ContainsKey(put.Lease.Number))
         {
             return Refusal(LoomErrorCode.LeaseNotFound);
         }
 
-        keys[Convert.ToHexString(put.Key.Span)] = put.Lease;
+        keys[Convert.ToHexString(put.Key.Span)] = put.Lease.Number;
         if (put.Key.Span[0] == LockUser.Queue)
         {
             claims[revision + 1] = Convert.ToHexString(put.Key.Span);

@@ -26,7 +26,10 @@ internal sealed class LeaseTraffic(SimCluster cluster, SimRandom random)
             < 6 => new LeaseRevokeCommand(Id()),
             < 7 => new LeaseRenewCommand(Ids()),
             < 13 => new PutCommand(
-                new PutOperation(Encoding.ASCII.GetBytes($"L{Random.Below(Keys)}"), default) { Lease = Id() }
+                new PutOperation(Encoding.ASCII.GetBytes($"L{Random.Below(Keys)}"), default)
+                {
+                    Lease = new LeaseId(Id()),
+                }
             ),
             _ => new LeaseExpireCommand(member.Term, Ids()),
         };

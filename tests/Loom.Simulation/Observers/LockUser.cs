@@ -41,7 +41,9 @@ internal sealed class LockUser(SimCluster cluster, SimRandom random, int number)
 
         observer = next;
         Write(new LeaseGrantCommand(++lease, 1), _ =>
-            Write(new PutCommand(new PutOperation(Key, default) { Lease = lease }), put => Wait(put.Revision))
+            Write(new PutCommand(new PutOperation(Key, default) { Lease = new LeaseId(lease) }), put =>
+                Wait(put.Revision)
+            )
         );
     }
 
@@ -52,11 +54,11 @@ internal sealed class LockUser(SimCluster cluster, SimRandom random, int number)
         {
             Start();
         }
-        else if (queue.MinBy(pair => pair.CreateRevision.Number) is { } first && first.Lease != lease)
+        else if (queue.MinBy(pair => pair.CreateRevision.Number) is { } first && first.Lease.Number != lease)
         {
             // The leader's task of ending leases is not simulated. The entry decides whether this one is due.
             long pause = random.Tail(100 * Ns.Millisecond);
-            Write(new LeaseExpireCommand(observer.Term, [first.Lease]), _ =>
+            Write(new LeaseExpireCommand(observer.Term, [first.Lease.Number]), _ =>
                 cluster.Scheduler.After(pause, () => Wait(claim))
             );
         }

@@ -31,12 +31,15 @@ internal sealed class AuditFeedTests : AuditFixture
                 []
             )
         );
-        await ann.Leases.GrantAsync(TimeSpan.FromHours(1), 0xAB);
-        await ann.PutAsync(Bytes("held"), default, 0xAB);
-        await ann.Leases.KeepAliveAsync(0xAB);
-        await ann.Leases.RevokeAsync(0xAB);
+        await ann.Leases.GrantAsync(TimeSpan.FromHours(1), new LeaseId(0xAB));
+        await ann.PutAsync(Bytes("held"), default, new LeaseId(0xAB));
+        await ann.Leases.KeepAliveAsync(new LeaseId(0xAB));
+        await ann.Leases.RevokeAsync(new LeaseId(0xAB));
         await ann.DeleteAsync(KeyRange.Prefix("nothing"));
-        AssertRefused(async () => await ann.PutAsync(Bytes("c"), default, 0xAB), LoomErrorCode.LeaseNotFound);
+        AssertRefused(
+            async () => await ann.PutAsync(Bytes("c"), default, new LeaseId(0xAB)),
+            LoomErrorCode.LeaseNotFound
+        );
         Revision last = (await root.DeleteAsync(KeyRange.Prefix("a/"))).Revision;
         await root.Maintenance.CompactAsync(new Revision(3));
         await root.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1F));
@@ -135,7 +138,7 @@ internal sealed class AuditFeedTests : AuditFixture
             .Diagnostics.ReadAuditAsync(query)
             .GetAsyncEnumerator(limit.Token);
 
-        await store.Leases.GrantAsync(TimeSpan.FromSeconds(2), 7);
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(2), new LeaseId(7));
         Assert.That(await NextLineAsync(feed), Does.StartWith("Host lease-grant lease=7"));
         Assert.That(await NextLineAsync(feed), Is.EqualTo("Cluster lease-expire lease=7"));
 

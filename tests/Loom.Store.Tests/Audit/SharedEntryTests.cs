@@ -25,7 +25,7 @@ internal sealed class SharedEntryTests : AuditFixture
             [
                 .. Enumerable
                     .Range(0, Writes)
-                    .Select(i => store.PutAsync(Bytes($"k{i}"), Bytes($"{i}"), lease: i % 3 == 0 ? 7 : 0).AsTask()),
+                    .Select(i => store.PutAsync(Bytes($"k{i}"), Bytes($"{i}"), lease: new LeaseId(i % 3 == 0 ? 7 : 0))),
             ];
             List<string> expected = ["Host put +first"];
             for (int i = 0; i < Writes; i++)
@@ -65,7 +65,7 @@ internal sealed class SharedEntryTests : AuditFixture
         await using LoomStore store = await OpenAsync(checkpointAfter: Writes / 2);
         await PutAsync(store, "first");
         long before = store.Status.Raft.CheckpointIndex;
-        await Task.WhenAll(Enumerable.Range(0, Writes).Select(i => store.PutAsync(Bytes($"k{i}"), default).AsTask()));
+        await Task.WhenAll(Enumerable.Range(0, Writes).Select(i => store.PutAsync(Bytes($"k{i}"), default)));
         await PutAsync(store, "last");
 
         await Wait.UntilAsync(() => store.Status.Raft.CheckpointIndex > before);
@@ -82,7 +82,7 @@ internal sealed class SharedEntryTests : AuditFixture
         for (int i = 0; i < Writes; i++)
         {
             using CancellationTokenSource leaving = new();
-            puts.Add(store.PutAsync(Bytes($"k{i}"), default, 0, leaving.Token).AsTask());
+            puts.Add(store.PutAsync(Bytes($"k{i}"), default, LeaseId.None, leaving.Token));
             if (i % 2 == 0)
             {
                 leaving.Cancel();

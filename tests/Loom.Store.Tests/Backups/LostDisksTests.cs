@@ -44,7 +44,7 @@ internal sealed class LostDisksTests : BackupFolderTest
 
         await RestartAsync(cluster);
         await ServingAsync(cluster[2]);
-        Assert.That(cluster[2].Get("held"u8.ToArray())!.Lease, Is.EqualTo(lease));
+        Assert.That(cluster[2].Get("held"u8.ToArray())!.Lease.Number, Is.EqualTo(lease));
         Assert.That((await new JobQueue(cluster[2], "mail").GetStatusAsync()).Waiting, Is.EqualTo(1));
         Assert.That((await cluster[2].Auth.AuthenticateAsync("root", "secret")).Text, Is.Not.Empty);
         Assert.That(
@@ -158,8 +158,8 @@ internal sealed class LostDisksTests : BackupFolderTest
         await store.Auth.AddUserAsync("root", "secret");
         await store.Auth.GrantRoleAsync("root", "root");
         await store.Auth.EnableAsync();
-        await store.Leases.GrantAsync(TimeSpan.FromHours(1), id: 7);
-        await store.PutAsync("held"u8.ToArray(), Secret, lease: 7);
+        await store.Leases.GrantAsync(TimeSpan.FromHours(1), id: new LeaseId(7));
+        await store.PutAsync("held"u8.ToArray(), Secret, lease: new LeaseId(7));
         await new JobQueue(store, "mail").EnqueuePlainAsync(Secret);
         return 7;
     }

@@ -19,7 +19,7 @@ internal sealed class CommandCodecTests
         (key, value, lease, flags) =>
             new PutOperation(key, value)
             {
-                Lease = lease,
+                Lease = new LeaseId(lease),
                 IncludePrevious = (flags & 1) != 0,
                 KeepValue = (flags & 2) != 0,
                 KeepLease = (flags & 4) != 0,
@@ -156,13 +156,13 @@ internal sealed class CommandCodecTests
     [Test]
     public void The_fields_of_a_put_arrive()
     {
-        PutOperation put = new(new byte[] { 1 }, new byte[] { 2, 3 }) { Lease = -7, KeepLease = true };
+        PutOperation put = new(new byte[] { 1 }, new byte[] { 2, 3 }) { Lease = new LeaseId(-7), KeepLease = true };
         PutOperation decoded = ((PutCommand)CommandReader.Decode(CommandWriter.Encode(new PutCommand(put)))).Put;
         using (Assert.EnterMultipleScope())
         {
             Assert.That(decoded.Key.ToArray(), Is.EqualTo(new byte[] { 1 }));
             Assert.That(decoded.Value.ToArray(), Is.EqualTo(new byte[] { 2, 3 }));
-            Assert.That(decoded.Lease, Is.EqualTo(-7));
+            Assert.That(decoded.Lease.Number, Is.EqualTo(-7));
             Assert.That(
                 (decoded.IncludePrevious, decoded.KeepValue, decoded.KeepLease),
                 Is.EqualTo((false, false, true))

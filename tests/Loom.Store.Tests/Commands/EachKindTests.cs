@@ -117,7 +117,10 @@ internal sealed partial class EachKindTests
     [Test]
     public void Each_kind_of_event_reaches_a_configuration([Values] WatchEventKind kind)
     {
-        WatchEvent change = new(kind, new KeyValue("a"u8.ToArray(), default, new Revision(1), new Revision(1), 1, 0));
+        WatchEvent change = new(
+            kind,
+            new KeyValue("a"u8.ToArray(), default, new Revision(1), new Revision(1), 1, LeaseId.None)
+        );
         Assert.That(new ConfigurationPairs(LoomConfigurationOptions.Create("", null)).Take(change), Is.Null);
     }
 

@@ -38,10 +38,11 @@ internal sealed class StoreConfigurationTests
 
         // A transaction arrives whole.
         await store.CommitAsync(t =>
-            t.Delete(KeyRange.Single(B("config/Logging/Level")))
-                .Put(B("config/Logging/Sinks/0"), B("file"))
-                .Put(B("config/Logging/Sinks/1"), B("console"))
-        );
+        {
+            t.Delete(KeyRange.Single(B("config/Logging/Level")));
+            t.Put(B("config/Logging/Sinks/0"), B("file"));
+            t.Put(B("config/Logging/Sinks/1"), B("console"));
+        });
         await Wait.UntilAsync(() => configuration["Logging:Sinks:1"] == "console" && Volatile.Read(ref reloads) > 0);
         Assert.That((configuration["Logging:Level"], reloads), Is.EqualTo(((string?)null, 1)));
         Assert.That(
@@ -129,7 +130,11 @@ internal sealed class StoreConfigurationTests
                     throw new InvalidOperationException("nobody's");
                 })
             .Build();
-        await store.CommitAsync(t => t.Put(B("config/a"), Binary).Put(B("config/b"), B("2")));
+        await store.CommitAsync(t =>
+        {
+            t.Put(B("config/a"), Binary);
+            t.Put(B("config/b"), B("2"));
+        });
         await Wait.UntilAsync(() => configuration["b"] == "2");
         Assert.That(configuration["a"], Is.EqualTo("1"));
         Assert.That(faults.Single(), Does.Contain("the value of config/a"));

@@ -22,7 +22,7 @@ internal sealed class FencedStoreTests
         node.Deduplicates = true;
         node.Fault = write => write ? null : new Raft.RaftException(Raft.RaftErrorCode.NoQuorum, "cut off");
         Assert.That(
-            async () => await fenced.CommitAsync(t => t.When(Exists(A)).Otherwise().Put(A, default)),
+            async () => await fenced.TransactAsync(t => t.When(Exists(A)).Otherwise().Put(A, default)),
             Throws.TypeOf<OutcomeUnknownException>()
         );
         Assert.That(store.Get(A), Is.Not.Null);
@@ -80,7 +80,10 @@ internal sealed class FencedStoreTests
         FencedStore fenced = new(store, new FencingToken(0, await store.PutAsync(LockEntry, default), LockEntry));
         Assert.That(await fenced.PutAsync(A, A), Is.EqualTo(new Revision(3)));
         PutResult put = await fenced.PutAsync(new PutOperation(A, B) { IncludePrevious = true });
-        Assert.That((put.Revision.Number, put.Previous!.Value.ToArray(), put.Deduplicated), Is.EqualTo((4L, A, false)));
+        Assert.That(
+            (put.Revision.Number, put.Previous!.Value.ToArray(), put.WasConfirmedByRetry),
+            Is.EqualTo((4L, A, false))
+        );
         DeleteResult delete = await fenced.DeleteAsync(
             new DeleteOperation(KeyRange.Single(A)) { IncludePrevious = true }
         );
@@ -89,10 +92,10 @@ internal sealed class FencedStoreTests
             Is.EqualTo((5L, 1L, B))
         );
         Assert.That((await fenced.DeleteAsync(KeyRange.Single(A))).DeletedCount, Is.Zero);
-        TransactionResult built = await fenced.CommitAsync(t => t.When(Missing(A)).Put(A, A));
+        TransactionResult built = await fenced.TransactAsync(t => t.When(Missing(A)).Put(A, A));
         Assert.That((built.Succeeded, built.Revision.Number, built.Results.Count), Is.EqualTo((true, 6L, 1)));
         Assert.That(
-            async () => await fenced.PutAsync(A, A, lease: 77),
+            async () => await fenced.PutAsync(A, A, lease: new LeaseId(77)),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.LeaseNotFound),
             "the fence stands; the lease does not"
         );
@@ -150,7 +153,7 @@ internal sealed class FencedStoreTests
         );
         Transaction writes = new([Exists(A)], [new PutOperation(B, B)], [new PutOperation(B, A)]);
         Assert.That(await fenced.PutAsync(B, B), Is.EqualTo(new Revision(3)));
-        Assert.That((await fenced.DeleteAsync(KeyRange.Single(B))).Deduplicated, Is.True);
+        Assert.That((await fenced.DeleteAsync(KeyRange.Single(B))).WasConfirmedByRetry, Is.True);
         Assert.That(
             await fenced.TransactAsync(reads),
             Has.Property("Succeeded").EqualTo(false).And.Property("Deduplicated").EqualTo(true)
@@ -215,7 +218,7 @@ internal sealed class FencedStoreTests
             _ => [(byte)'k', (byte)random.Next(3), (byte)random.Next(3)],
         };
 
-    private static async Task<object> RespondAsync(Func<ValueTask<TransactionResult>> call)
+    private static async Task<object> RespondAsync(Func<Task<TransactionResult>> call)
     {
         try
         {
@@ -232,7 +235,7 @@ internal sealed class FencedStoreTests
         response switch
         {
             TransactionResult result =>
-                $"[{result.Revision} {result.Succeeded} {result.Deduplicated}: {string.Join(", ", result.Results.Select(Text))}]",
+                $"[{result.Revision} {result.Succeeded} {result.WasConfirmedByRetry}: {string.Join(", ", result.Results.Select(Text))}]",
             PutResult put => $"put {put.Revision} {Text(put.Previous)}",
             DeleteResult delete =>
                 $"del {delete.Revision} {delete.DeletedCount} {string.Join(' ', delete.Previous.Select(Text))}",

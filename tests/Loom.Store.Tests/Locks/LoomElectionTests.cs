@@ -17,7 +17,7 @@ internal sealed class LoomElectionTests
         Assert.That(await election.GetLeaderAsync(), Is.Null);
         LockHandle east = await election.CampaignAsync("east"u8.ToArray());
         await Wait.UntilAsync(() => seen.Count == 1);
-        Task<LockHandle> west = election.CampaignAsync("west"u8.ToArray()).AsTask();
+        Task<LockHandle> west = election.CampaignAsync("west"u8.ToArray());
         await east.SetValueAsync("east 2"u8.ToArray());
         await east.SetValueAsync("east 3"u8.ToArray());
         await Wait.UntilAsync(() => seen.Count == 3);

@@ -81,7 +81,7 @@ internal sealed class LoomLockTests
             async () => await held.Fenced.PutAsync("report/state", "done"),
             async () => await held.Fenced.IncrementAsync("report/state", 1),
             async () => await held.Fenced.CommitAsync(t => t.Put("report/state", 1)),
-            async () => await held.Fenced.CommitAsync(t => t.Nested(put)),
+            async () => await held.Fenced.TransactAsync(t => t.Add(new NestedOperation(put))),
         ];
 
         foreach (Func<Task> write in writes)
@@ -111,7 +111,7 @@ internal sealed class LoomLockTests
         );
 
         using CancellationTokenSource stop = new();
-        Task waiting = report.AcquireAsync(stop.Token).AsTask();
+        Task waiting = report.AcquireAsync(stop.Token);
         await Wait.UntilAsync(() => store.Status.WatchCount == 2);
         await stop.CancelAsync();
         Assert.That(
@@ -183,9 +183,9 @@ internal sealed class LoomLockTests
         LoomLock jobs = new(store, "jobs");
         LockHandle first = await jobs.AcquireAsync();
         using CancellationTokenSource cancel = new();
-        Task<LockHandle> second = jobs.AcquireAsync(cancel.Token).AsTask();
+        Task<LockHandle> second = jobs.AcquireAsync(cancel.Token);
         await Wait.UntilAsync(() => Claims(store) == 2);
-        Task<LockHandle> third = jobs.AcquireAsync().AsTask();
+        Task<LockHandle> third = jobs.AcquireAsync();
         await Wait.UntilAsync(() => Claims(store) == 3);
         await cancel.CancelAsync();
         OperationCanceledException thrown = (await Assert.CatchAsync<OperationCanceledException>(() => second))!;
@@ -206,7 +206,7 @@ internal sealed class LoomLockTests
         Assert.That(await jobs.TryAcquireAsync(TimeSpan.Zero), Is.Null);
         Assert.That(await jobs.TryAcquireAsync(TimeSpan.FromMilliseconds(50)), Is.Null);
         Assert.That(Claims(store), Is.EqualTo(1));
-        Task<LockHandle?> patient = jobs.TryAcquireAsync(TimeSpan.FromSeconds(30)).AsTask();
+        Task<LockHandle?> patient = jobs.TryAcquireAsync(TimeSpan.FromSeconds(30));
         await Wait.UntilAsync(() => Claims(store) == 2);
         await first!.DisposeAsync();
         await (await patient)!.DisposeAsync();
@@ -435,7 +435,7 @@ internal sealed class LoomLockTests
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomLock jobs = new(store, "jobs");
         LockHandle first = await jobs.AcquireAsync();
-        Task<LockHandle> second = jobs.AcquireAsync().AsTask();
+        Task<LockHandle> second = jobs.AcquireAsync();
         for (int round = 0; round < 2; round++)
         {
             await Wait.UntilAsync(() => Claims(store) == 2);
@@ -458,7 +458,7 @@ internal sealed class LoomLockTests
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomLock jobs = new(store, "jobs");
         LockHandle first = await jobs.AcquireAsync();
-        Task<LockHandle> second = jobs.AcquireAsync().AsTask();
+        Task<LockHandle> second = jobs.AcquireAsync();
         await Wait.UntilAsync(() => Claims(store) == 2);
         for (int i = 0; i < 50; i++)
         {
@@ -516,7 +516,7 @@ internal sealed class LoomLockTests
         // What could not be revoked goes with its time.
         node.ClusterTime += 1000 * Second;
         await Wait.UntilAsync(() =>
-            Claims(store) == 0 && store.Leases.ListAsync().AsTask().GetAwaiter().GetResult().Ids.Count == 0
+            Claims(store) == 0 && store.Leases.ListAsync().GetAwaiter().GetResult().Ids.Count == 0
         );
         await over.CancelAsync();
         Assert.That(async () => await watching, Throws.InstanceOf<OperationCanceledException>());

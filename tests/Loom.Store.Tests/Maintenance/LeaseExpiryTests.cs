@@ -24,8 +24,8 @@ internal sealed class LeaseExpiryTests
         );
         for (int id = 1; id <= Leases; id++)
         {
-            await store.Leases.GrantAsync(TimeSpan.FromSeconds(5), id);
-            await store.PutAsync(BitConverter.GetBytes(id), default, lease: id);
+            await store.Leases.GrantAsync(TimeSpan.FromSeconds(5), new LeaseId(id));
+            await store.PutAsync(BitConverter.GetBytes(id), default, lease: new LeaseId(id));
         }
 
         LeaseGrant later = await store.Leases.GrantAsync(TimeSpan.FromHours(1));

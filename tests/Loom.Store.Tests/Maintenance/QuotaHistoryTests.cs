@@ -124,7 +124,7 @@ internal sealed class QuotaHistoryTests
         await node.ProposeAsync(CommandWriter.Encode(new PutCommand(new PutOperation(Key, new byte[300_000]))));
         if (isAskedToPut)
         {
-            await ((Task)store.PutAsync(Note, Note).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)store.PutAsync(Note, Note)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await PassAsync(time, TimeSpan.FromSeconds(5), () => false);

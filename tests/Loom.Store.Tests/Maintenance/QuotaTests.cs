@@ -39,7 +39,7 @@ internal sealed class QuotaTests
             "the log does not get longer by it"
         );
         await Assert.ThrowsAsync<LoomException>(async () =>
-            await store.CommitAsync(t =>
+            await store.TransactAsync(t =>
                 t.When(new Compare(KeyRange.Single("a"u8.ToArray()), CompareTarget.Version, CompareOperator.Greater))
                     .Put("a"u8.ToArray(), new byte[1])
             )

@@ -1,5 +1,4 @@
 using Loom;
-using Loom.Jobs;
 
 #pragma warning disable IDE0130 // inside Loom's namespaces, its types would be found without the using
 namespace Newcomer;
@@ -50,12 +49,12 @@ internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
 
     public async Task<bool> ReplaceAsync(Revision expected)
     {
-        TransactionResult result = await store.CommitAsync(
+        TransactionResult result = await store.TransactAsync(
             t =>
                 t.When(Conditions.ModRevision("greeting") == expected)
                     .Put("greeting", "hi")
                     .Otherwise()
-                    .Get("greeting"),
+                    .AddRead("greeting"),
             ct
         );
         return result.Succeeded;
@@ -79,21 +78,22 @@ internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
 
     public async Task<string> JobAsync()
     {
-        JobQueue mail = new(store, "mail");
-        EnqueueResult added = await mail.EnqueueAsync("ann@example.com", new() { Kind = "welcome" }, ct);
+        await store.Jobs("mail").EnqueueAsync("ann@example.com", new() { Kind = "welcome", Id = "ann" }, ct);
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Task worker = mail.RunWorkerAsync(
-            (job, _) =>
-            {
-                job.SetResult(job.GetPayload<string>());
-                return Task.CompletedTask;
-            },
-            stop.Token
-        );
-        JobDetails? done = await mail.WaitForCompletionAsync(added.Id, ct);
+        Task worker = store
+            .Jobs("mail")
+            .RunWorkerAsync(
+                (job, _) =>
+                {
+                    job.SetResult(job.GetPayload<string>());
+                    return Task.CompletedTask;
+                },
+                stop.Token
+            );
+        string result = (await store.Jobs("mail").WaitForCompletionAsync("ann", ct))!.GetResult<string>()!;
         await stop.CancelAsync();
         await worker;
-        return done!.GetResult<string>()!;
+        return result;
     }
 
     public async Task AddMemberAsync() =>
@@ -111,7 +111,7 @@ internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
         {
             try
             {
-                await store.CommitAsync(t => t.When(Conditions.Missing("order/1")).Put("order/1", "paid"), ct);
+                await store.TransactAsync(t => t.When(Conditions.Missing("order/1")).Put("order/1", "paid"), ct);
                 return unknown;
             }
             catch (LoomException exception) when (exception.IsTransient || exception is OutcomeUnknownException)

@@ -1,5 +1,3 @@
-using System.Reflection;
-using System.Text;
 using Loom.Jobs;
 using Loom.Store.Tests.Records;
 using Loom.TestSupport;
@@ -21,8 +19,6 @@ internal sealed class ReadsByLeaseTests
         ["the records of a map"] = async store => await new People(store).Map.All().KeysAsync(),
         ["the records of an index"] = async store =>
             await new People(store).ByEmail.All().SumAsync(user => user.Notes.Length),
-        ["a query through a decorator that changes keys"] = async store =>
-            await new LoomMap<int, int>(Tenant.Of(store), "map").All().CountAsync(),
         ["a commit that follows a pointer"] = async store =>
         {
             int value = 0;
@@ -64,7 +60,6 @@ internal sealed class ReadsByLeaseTests
         },
         async store => await new People(store).Map.PutAsync(30, new User("u30", 1, new string('y', 700))),
         async store => await new People(store).Map.DeleteAsync(20),
-        async store => await new LoomMap<int, int>(store, Tenant.Prefix + "map").PutAsync(1, 1),
         async store => await Mail(store).EnqueuePlainAsync("text", new JobOptions { Id = "ann" }),
         async store => await Mail(store).CancelAsync("ann"),
         async store => await Mail(store).RemoveAsync("ann"),
@@ -79,7 +74,12 @@ internal sealed class ReadsByLeaseTests
     {
         await using LaggingHolder cluster = new();
         await People.FillAsync(cluster.Leader);
-        await cluster.Leader.CommitAsync(t => t.Put("pointer", "a").Put("a", 1).Put("b", 2));
+        await cluster.Leader.CommitAsync(t =>
+        {
+            t.Put("pointer", "a");
+            t.Put("a", 1);
+            t.Put("b", 2);
+        });
 
         for (int i = 0; i < Writes.Length; i++)
         {
@@ -104,32 +104,4 @@ internal sealed class ReadsByLeaseTests
 
     private static async Task<int> FollowAsync(LoomTransaction t) =>
         await t.GetAsync<int>((await t.GetAsync<string>("pointer"))!);
-
-    /// <summary>Puts a prefix before the keys of each range that is read.</summary>
-    internal class Tenant : DispatchProxy
-    {
-        public const string Prefix = "tenant-";
-
-        private ILoomStore inner = null!;
-
-        public static ILoomStore Of(ILoomStore inner)
-        {
-            ILoomStore store = Create<ILoomStore, Tenant>();
-            ((Tenant)store).inner = inner;
-            return store;
-        }
-
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
-        {
-            if (args is [RangeQuery { Range: var range } query, ..])
-            {
-                args[0] = query with { Range = new(Inside(range.Start), range.IsSingle ? default : Inside(range.End)) };
-            }
-
-            return targetMethod!.Invoke(inner, BindingFlags.DoNotWrapExceptions, null, args, null);
-        }
-
-        private static ReadOnlyMemory<byte> Inside(ReadOnlyMemory<byte> key) =>
-            (byte[])[.. Encoding.UTF8.GetBytes(Prefix), .. key.Span];
-    }
 }

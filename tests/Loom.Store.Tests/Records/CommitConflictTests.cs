@@ -14,7 +14,7 @@ internal sealed class CommitConflictTests
         ["key"] = p => Task.FromResult<long>(p.Store.Get<int>("n")),
         ["absent key"] = async p => await p.Store.GetAsync<int>("absent", ReadConsistency.Linearizable),
         ["record"] = p => Task.FromResult<long>(p.Map.Get(20)?.Age ?? -1),
-        ["count"] = async p => await p.Map.Between(10, 40).CountAsync(),
+        ["count"] = async p => await p.Map.InRange(10, 40).CountAsync(),
         ["sum"] = async p => await p.Map.All().AtRevision(await p.Store.ReadBarrierAsync()).SumAsync(user => user.Age),
         ["first"] = async p => (await p.Map.All().FirstOrDefaultAsync())!.Key,
         ["last"] = async p => (await p.Map.All().Descending().FirstOrDefaultAsync())!.Key,
@@ -115,7 +115,11 @@ internal sealed class CommitConflictTests
         await jobs.EnqueuePlainAsync(1);
         JobContext first = await worker.NextAsync();
         JobContext second = await worker.NextAsync();
-        void Step(LoomTransaction t, int step) => t.Put(done, step, true).Put($"last/{step}", done.Get(1 - step));
+        void Step(LoomTransaction t, int step)
+        {
+            t.Put(done, step, true);
+            t.Put($"last/{step}", done.Get(1 - step));
+        }
 
         await first.CompleteAsync(t =>
         {
@@ -138,14 +142,14 @@ internal sealed class CommitConflictTests
             await store.CommitAsync(t => Array.ForEach(some, i => t.Put($"k/{i}", i)));
         }
 
-        TransactionResult result = await store.CommitAsync(async t =>
+        await store.CommitAsync(async t =>
         {
             long count = store.Range(new RangeQuery(KeyRange.Prefix("k/")) { CountOnly = true }).TotalCount;
             Outside(async () => await store.DeleteAsync($"k/{deleted}"));
             Array.ForEach([.. Enumerable.Range(0, 90)], i => t.Put($"count/{i}", count));
         });
 
-        Assert.That((store.Get<int>("count/0"), result.Results.Count), Is.EqualTo((8999, 90)));
+        Assert.That((store.Get<int>("count/0"), store.Get<int>("count/89")), Is.EqualTo((8999, 8999)));
     }
 
     [Test]
@@ -199,7 +203,7 @@ internal sealed class CommitConflictTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         Assert.That(
-            async () => await store.CommitAsync(t => t.Put("a", 1).Otherwise().When(Conditions.Exists("b"))),
+            async () => await store.TransactAsync(t => t.Put("a", "1").Otherwise().When(Conditions.Exists("b"))),
             Throws.InvalidOperationException.With.Message.Contains("Nested")
         );
     }

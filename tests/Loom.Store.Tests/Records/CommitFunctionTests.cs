@@ -30,9 +30,9 @@ internal sealed class CommitFunctionTests
         await (
             way switch
             {
-                0 => test.Store.CommitAsync(async t => await StepAsync(t)).AsTask(),
-                1 => test.Store.CommitAsync(t => StepAsync(t)).AsTask(),
-                2 => job.Fenced.CommitAsync(async t => await StepAsync(t)).AsTask(),
+                0 => test.Store.CommitAsync(async t => await StepAsync(t)),
+                1 => test.Store.CommitAsync(t => StepAsync(t)),
+                2 => job.Fenced.CommitAsync(async t => await StepAsync(t)),
                 3 => job.HeartbeatAsync(7, async t => await StepAsync(t)),
                 4 => job.HeartbeatAsync("7"u8.ToArray(), t => StepAsync(t)),
                 _ => job.CompleteAsync(async t => await StepAsync(t)),
@@ -137,7 +137,8 @@ internal sealed class CommitFunctionTests
         await store.CommitAsync(async t =>
         {
             await t.UpdateAsync(people.Map, 30, user => user! with { Email = null, Age = 2, Notes = "" });
-            t.Put(people.Map, 5, new User("u30", 1)).Delete(people.Map, 20);
+            t.Put(people.Map, 5, new User("u30", 1));
+            t.Delete(people.Map, 20);
             await t.UpdateAsync(people.Map, 5, user => user! with { Age = user.Age + 1 });
             Assert.That(await t.Query(people.ByAge.EqualTo(2)).KeysAsync(), Is.EqualTo(new[] { 5, 30 }));
             Assert.That(await t.Query(people.ByEmail.All()).CountAsync(), Is.EqualTo(4));
@@ -146,8 +147,10 @@ internal sealed class CommitFunctionTests
         Assert.That(
             async () =>
                 await store.CommitAsync(t =>
-                    t.Put(people.Map, 6, new User("new", 1)).Put(people.Map, 7, new User("new", 1))
-                ),
+                {
+                    t.Put(people.Map, 6, new User("new", 1));
+                    t.Put(people.Map, 7, new User("new", 1));
+                }),
             Refused(LoomErrorCode.UniqueViolation)
         );
 
@@ -160,19 +163,23 @@ internal sealed class CommitFunctionTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.PutAsync("n", 1, TimeSpan.FromDays(1));
-        long lease = store.Get(B("n"))!.Lease;
+        long lease = (store.Get(B("n"))!.Lease).Number;
         await store.CommitAsync(async t =>
         {
             await t.UpdateAsync<int>("n", n => n + 1);
             await t.UpdateAsync<int>("n", n => n + 1);
         });
-        await store.CommitAsync(async t => await t.Put("m", 1, lease).UpdateAsync<int>("m", n => n + 1));
+        await store.CommitAsync(async t =>
+        {
+            t.Put("m", 1, new LeaseId(lease));
+            await t.UpdateAsync<int>("m", n => n + 1);
+        });
         Assert.That((store.Get<int>("n"), store.Get<int>("m")), Is.EqualTo((3, 2)));
-        Assert.That((store.Get(B("n"))!.Lease, store.Get(B("m"))!.Lease), Is.EqualTo((lease, lease)));
+        Assert.That((store.Get(B("n"))!.Lease.Number, store.Get(B("m"))!.Lease.Number), Is.EqualTo((lease, lease)));
     }
 
     [Test]
-    public async Task What_the_commit_cannot_protect_or_undo_throws([Range(0, 9)] int way)
+    public async Task What_the_commit_cannot_protect_or_undo_throws([Range(0, 12)] int way)
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await using LoomStore other = ImmediateNode.OpenStore();
@@ -181,18 +188,27 @@ internal sealed class CommitFunctionTests
         [
             async _ => await store.PutAsync("b", 1),
             async _ => await store.As(LoomIdentity.Anonymous).DeleteAsync(KeyRange.All),
-            _ => Task.FromResult(store.PutAsync("not awaited", 1).AsTask()),
+            _ => Task.FromResult(store.PutAsync("not awaited", 1)),
             async _ => await store.IncrementAsync("a", 1),
             async _ => await store.CommitAsync(t => t.Put("b", 1)),
             async _ => await other.GetAsync<int>("a", ReadConsistency.Local),
-            async _ => await store.CommitAsync(t => t.When(Conditions.Exists("a"))),
+            async _ => await store.TransactAsync(t => t.When(Conditions.Exists("a"))),
             async _ => await store.WatchAsync(KeyRange.All).GetAsyncEnumerator().DisposeAsync(),
             async t => await t.RangeAsync(new(KeyRange.All) { SortTarget = SortTarget.Mod }),
             async t => await jobs.GetAsync(jobs.Enqueue(t, 1, JobTesting.Plain with { Id = "k", SkipIfExists = true })),
+            _ => Task.FromResult(store.PutAsync("not awaited", 1, TimeSpan.FromHours(1))),
+            _ => Task.FromResult(store.Map<int, int>("m").PutAsync(1, 1, TimeSpan.FromHours(1))),
+            _ =>
+                Task.FromResult(new FencedStore(store, new FencingToken(0, default, "c"u8.ToArray())).PutAsync("b", 1)),
         ];
 
         Assert.That(
-            async () => await store.CommitAsync(t => ways[way](t.Put("a", 1))),
+            async () =>
+                await store.CommitAsync(t =>
+                {
+                    t.Put("a", 1);
+                    return ways[way](t);
+                }),
             Throws.InvalidOperationException
         );
         Assert.That(store.RawKeys(), Is.Empty);
@@ -211,7 +227,11 @@ internal sealed class CommitFunctionTests
             t.Put("b", 1);
         }
 
-        await store.CommitAsync(async t => late = LaterAsync(t.Put("a", await store.NextIdAsync("ids"))));
+        await store.CommitAsync(async t =>
+        {
+            t.Put("a", await store.NextIdAsync("ids"));
+            late = LaterAsync(t);
+        });
         committed.SetResult();
 
         Assert.That(() => late, Throws.InvalidOperationException.With.Message.Contains("has returned"));

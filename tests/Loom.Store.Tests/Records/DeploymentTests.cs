@@ -47,7 +47,7 @@ internal sealed class DeploymentTests
         await DeployAsync(store, running, Build.WritesVersion2, Build.ReadsVersion2, Build.WritesVersion2);
         Renamed[] all =
         [
-            .. (await Second(store, keepsWriting: false).All().ToPageAsync(Keys)).Records.Select(one => one.Value),
+            .. (await Second(store, keepsWriting: false).All().ToPageAsync(Keys)).Items.Select(one => one.Value),
         ];
         Assert.That(all.Sum(one => one.Total), Is.EqualTo(updates));
         Assert.That(
@@ -115,7 +115,7 @@ internal sealed class DeploymentTests
                 LoomRecord<int, T> old;
                 do
                 {
-                    old = (await map.All().ToPageAsync(Keys)).Records[key];
+                    old = (await map.All().ToPageAsync(Keys)).Items[key];
                 } while (await map.PutIfUnchangedAsync(key, count(old.Value), old.Revision) is null);
             }
         }

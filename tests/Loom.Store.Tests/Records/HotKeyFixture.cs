@@ -21,7 +21,7 @@ internal abstract class HotKeyFixture
     public async Task CloseAsync() => await Store.DisposeAsync();
 
     protected Task<int> Increment(CancellationToken token = default) =>
-        Store.UpdateAsync<int>("n", old => old + 1, token).AsTask();
+        Store.UpdateAsync<int>("n", old => old + 1, token);
 
     /// <summary>Another process makes this write again before each commit, as long as it wants to.</summary>
     protected async Task CompeteAsync(Func<Task> write, Func<bool> wants)

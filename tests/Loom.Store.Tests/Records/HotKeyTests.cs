@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Apply;
+using Loom.Store.Commands;
 using NUnit.Framework;
 using static Loom.LowLevel.Conditions;
 using static Loom.Store.Tests.Records.Shop;
@@ -28,19 +29,16 @@ internal sealed class HotKeyTests : HotKeyFixture
     public async Task An_error_of_one_function_fails_only_its_caller_and_leaves_no_trace()
     {
         Hold();
-        Task first = Store.UpdateAsync<List<int>>("l", _ => [1]).AsTask();
-        Task<List<int>?> Append(int number, Action? then = null) =>
-            Store
-                .UpdateAsync<List<int>>("l", list =>
-                {
-                    list!.Add(number);
-                    then?.Invoke();
-                    return list;
-                })
-                .AsTask();
+        Task first = Store.UpdateAsync<List<int>>("l", _ => [1]);
+        Task<List<int>?> Append(int number, Action? then = null) => Store.UpdateAsync<List<int>>("l", list =>
+            {
+                list!.Add(number);
+                then?.Invoke();
+                return list;
+            });
         Task second = Append(2),
             thrower = Append(3, () => throw new FormatException()),
-            writer = Append(4, () => _ = Store.PutAsync("other"u8.ToArray(), default).AsTask());
+            writer = Append(4, () => _ = Store.PutAsync("other"u8.ToArray(), default));
         Task<List<int>?> last = Append(5);
         Held.SetResult();
 
@@ -57,9 +55,7 @@ internal sealed class HotKeyTests : HotKeyFixture
         Hold();
         Task first = Increment(),
             refused = Increment();
-        Task<int> picky = Store
-            .UpdateAsync<int>("n", old => old == 2 ? throw new FormatException() : old + 10)
-            .AsTask();
+        Task<int> picky = Store.UpdateAsync<int>("n", old => old == 2 ? throw new FormatException() : old + 10);
         int proposals = 0;
         Node.Fault = isWrite =>
             isWrite && Node.Proposals > 0 && ++proposals == 1 ? new(RaftErrorCode.NoQuorum, "no") : null;
@@ -107,7 +103,7 @@ internal sealed class HotKeyTests : HotKeyFixture
             {
                 using (ExecutionContext.SuppressFlow())
                 {
-                    late = Store.UpdateAsync<int>("n", Late).AsTask();
+                    late = Store.UpdateAsync<int>("n", Late);
                 }
             }
 
@@ -123,50 +119,20 @@ internal sealed class HotKeyTests : HotKeyFixture
     }
 
     [Test]
-    public async Task A_put_waits_for_the_end_of_an_earlier_addition()
-    {
-        int sent = 0;
-        Hold(() => sent++);
-        Task add = Store.IncrementAsync("n", 1).AsTask(),
-            put = Store.PutAsync("n", 100).AsTask();
-        Assert.That(sent, Is.EqualTo(1), "the addition may still have to read its key from the disk");
-        Held.SetResult();
-
-        await Task.WhenAll(add, put);
-        Assert.That(Store.Get<int>("n"), Is.EqualTo(100));
-    }
-
-    [Test]
-    public async Task A_put_between_two_updates_lands_between_them()
-    {
-        Hold();
-        Task first = Increment(),
-            second = Increment(),
-            put = Store.PutAsync("n", 100).AsTask();
-        Task<int> third = Increment();
-        Held.SetResult();
-
-        await Task.WhenAll(first, second, put);
-        Assert.That((await third, Store.Get<int>("n")), Is.EqualTo((101, 101)));
-    }
-
-    [Test]
     public async Task A_function_that_reads_too_many_keys_and_throws_fails_only_its_caller()
     {
         Hold();
         Task first = Increment();
         Task<int> plain = Increment();
-        Task greedy = Store
-            .UpdateAsync<int>("n", _ =>
+        Task greedy = Store.UpdateAsync<int>("n", _ =>
+        {
+            for (int i = 0; i <= 10_000; i++)
             {
-                for (int i = 0; i <= 10_000; i++)
-                {
-                    Store.Get($"k{i}");
-                }
+                Store.Get($"k{i}");
+            }
 
-                throw new FormatException();
-            })
-            .AsTask();
+            throw new FormatException();
+        });
         Held.SetResult();
 
         await first;
@@ -178,10 +144,10 @@ internal sealed class HotKeyTests : HotKeyFixture
     public async Task A_value_that_is_too_large_fails_only_its_caller()
     {
         Hold();
-        Task first = Store.UpdateAsync<string>("n", _ => "a").AsTask(),
-            small = Store.UpdateAsync<string>("n", old => old + "b").AsTask(),
-            large = Store.UpdateAsync<string>("n", old => old + new string('x', 2 << 20)).AsTask();
-        Task<string?> last = Store.UpdateAsync<string>("n", old => old + "c").AsTask();
+        Task first = Store.UpdateAsync<string>("n", _ => "a"),
+            small = Store.UpdateAsync<string>("n", old => old + "b"),
+            large = Store.UpdateAsync<string>("n", old => old + new string('x', 2 << 20));
+        Task<string?> last = Store.UpdateAsync<string>("n", old => old + "c");
         Held.SetResult();
 
         await Task.WhenAll(first, small);
@@ -196,14 +162,17 @@ internal sealed class HotKeyTests : HotKeyFixture
         Hold();
         Task[] all =
         [
-            Store.UpdateAsync<string>("n", old => old + "b").AsTask(),
-            Store.UpdateAsync<string>("n", old => deletes ? null : old).AsTask(),
-            Store.UpdateAsync<string>("n", old => old + "c").AsTask(),
+            Store.UpdateAsync<string>("n", old => old + "b"),
+            Store.UpdateAsync<string>("n", old => deletes ? null : old),
+            Store.UpdateAsync<string>("n", old => old + "c"),
         ];
         Held.SetResult();
 
         await Task.WhenAll(all);
-        Assert.That((Store.Get<string>("n"), Store.Get("n")!.Lease == 0), Is.EqualTo((deletes ? "c" : "abc", deletes)));
+        Assert.That(
+            (Store.Get<string>("n"), Store.Get("n")!.Lease == LeaseId.None),
+            Is.EqualTo((deletes ? "c" : "abc", deletes))
+        );
     }
 
     [Test]
@@ -211,10 +180,10 @@ internal sealed class HotKeyTests : HotKeyFixture
     {
         People people = await People.FillAsync(Store);
         long before = Hold();
-        Task<User?> Older() => people.Map.UpdateAsync(10, user => user! with { Age = user.Age + 1 }).AsTask();
+        Task<User?> Older() => people.Map.UpdateAsync(10, user => user! with { Age = user.Age + 1 });
         Task[] early = [.. Enumerable.Range(0, 100).Select(_ => Older())];
-        Task taken = people.Map.UpdateAsync(10, user => user! with { Email = "u20" }).AsTask();
-        Task[] late = [people.Map.UpdateAsync(10, user => user! with { Email = "new" }).AsTask(), Older()];
+        Task taken = people.Map.UpdateAsync(10, user => user! with { Email = "u20" });
+        Task[] late = [people.Map.UpdateAsync(10, user => user! with { Email = "new" }), Older()];
         Held.SetResult();
 
         await Task.WhenAll([.. early, .. late]);
@@ -238,8 +207,8 @@ internal sealed class HotKeyTests : HotKeyFixture
         Hold();
         Task first = Increment(),
             second = Increment(),
-            lost = fenced.UpdateAsync<int>("n", old => old + 10).AsTask(),
-            lostSum = fenced.IncrementAsync("n", 100).AsTask();
+            lost = fenced.UpdateAsync<int>("n", old => old + 10),
+            lostSum = fenced.IncrementAsync("n", 100);
         Held.SetResult();
 
         await Task.WhenAll(first, second);
@@ -255,13 +224,13 @@ internal sealed class HotKeyTests : HotKeyFixture
         Node.Deduplicates = deduplicates;
         int sent = 0;
         long before = Hold(() => sent++);
-        Task<long>[] sums = [.. Enumerable.Range(0, 100).Select(_ => Store.IncrementAsync("n", 1).AsTask())];
+        Task<long>[] sums = [.. Enumerable.Range(0, 100).Select(_ => Store.IncrementAsync("n", 1))];
         Assert.That(sent, Is.EqualTo(100));
         Held.SetResult();
 
         Assert.That(await Task.WhenAll(sums), Is.EquivalentTo(Enumerable.Range(41, 100)));
         Assert.That(Node.Proposals - before, Is.EqualTo(100));
-        Assert.That(Store.Get("n")!.Lease, Is.Not.Zero);
+        Assert.That(Store.Get("n")!.Lease, Is.Not.EqualTo(LeaseId.None));
     }
 
     [Test]
@@ -292,20 +261,62 @@ internal sealed class HotKeyTests : HotKeyFixture
             };
 
         keys.Note(Change("n", 3), new Outcome((int)LoomErrorCode.PermissionDenied, 0, 0, 0));
-        Assert.That(keys.Yield(Change("n", 0), default), Is.Null, "a caller without the right reserves nothing");
+        Assert.That(
+            keys.Yield(new TransactionCommand(Change("n", 0)), default),
+            Is.Null,
+            "a caller without the right reserves nothing"
+        );
 
         keys.Note(Change("n", 3), default);
-        Task near = keys.Yield(Change("n", 2), default)!;
+        Task near = keys.Yield(new TransactionCommand(Change("n", 2)), default)!;
         Assert.That(near.IsCompleted, Is.False);
-        Assert.That(keys.Yield(Change("n", 4), default), Is.Null);
-        Assert.That(keys.Yield(Change("other", 0), default), Is.Null);
-        Assert.That(keys.Yield(new([], Change("n", 0).Success, []), default), Is.Null, "a blind put");
+        Assert.That(keys.Yield(new TransactionCommand(Change("n", 4)), default), Is.Null);
+        Assert.That(keys.Yield(new TransactionCommand(Change("other", 0)), default), Is.Null);
+        Assert.That(
+            keys.Yield(new TransactionCommand(new([], Change("n", 0).Success, [])), default),
+            Is.Not.Null,
+            "a blind put"
+        );
         PutOperation add = new("n"u8.ToArray(), "1"u8.ToArray()) { Adds = true };
-        Assert.That(keys.Yield(new([], [add], []), default), Is.Not.Null, "additions would starve the loser");
+        Assert.That(
+            keys.Yield(new TransactionCommand(new([], [add], [])), default),
+            Is.Not.Null,
+            "additions would starve the loser"
+        );
 
         keys.Note(Change("n", 4), new Outcome(0, 1, 0, 0));
         await near;
-        Assert.That(keys.Yield(Change("n", 0), default), Is.Null);
+        Assert.That(keys.Yield(new TransactionCommand(Change("n", 0)), default), Is.Null);
+    }
+
+    // Without the yield, a put would land between each read of the update and its commit.
+    [Test]
+    public async Task Puts_of_the_same_process_do_not_starve_an_update([Values] bool isMap)
+    {
+        LoomMap<string, int> map = new(Store, "m");
+        List<Task> puts = [];
+        int Change(int old)
+        {
+            using (ExecutionContext.SuppressFlow())
+            {
+                // The outer task ends when the put was applied, or has begun to wait.
+                Task<Task> started = Task.Factory.StartNew<Task>(
+                    () => isMap ? map.PutAsync("n", 7) : Store.PutAsync("n", 7),
+                    default,
+                    TaskCreationOptions.LongRunning,
+                    TaskScheduler.Default
+                );
+                puts.Add(started.GetAwaiter().GetResult());
+            }
+
+            return old + 1;
+        }
+
+        int updated = await (isMap ? map.UpdateAsync("n", Change) : Store.UpdateAsync<int>("n", Change));
+        await Task.WhenAll(puts);
+
+        Assert.That(updated, Is.EqualTo(8));
+        Assert.That(puts, Has.Count.GreaterThan(1), "it has lost at first");
     }
 
     [Test]

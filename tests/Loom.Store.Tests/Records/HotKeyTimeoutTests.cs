@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store.Model;
 using Loom.Store.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -34,14 +33,12 @@ internal sealed class HotKeyTimeoutTests : HotKeyFixture
         using CancellationTokenSource leaving = new();
         Hold();
         Task first = Increment(),
-            left = Store.UpdateAsync<int>("n", n => n + 1000, leaving.Token).AsTask();
-        Task<int> last = Store
-            .UpdateAsync<int>("n", n =>
-            {
-                leaving.Cancel();
-                return n + 1;
-            })
-            .AsTask();
+            left = Store.UpdateAsync<int>("n", n => n + 1000, leaving.Token);
+        Task<int> last = Store.UpdateAsync<int>("n", n =>
+        {
+            leaving.Cancel();
+            return n + 1;
+        });
         Held.SetResult();
 
         await first;
@@ -57,13 +54,11 @@ internal sealed class HotKeyTimeoutTests : HotKeyFixture
         int runs = 0;
         Hold();
         Task[] others = [Increment(), .. leaving.Select(source => Increment(source.Token))];
-        Task<int> patient = Store
-            .UpdateAsync<int>("n", n =>
-            {
-                leaving.ElementAtOrDefault(runs++)?.Cancel();
-                return n + 1;
-            })
-            .AsTask();
+        Task<int> patient = Store.UpdateAsync<int>("n", n =>
+        {
+            leaving.ElementAtOrDefault(runs++)?.Cancel();
+            return n + 1;
+        });
         Held.SetResult();
 
         Assert.That((await patient, runs), Is.EqualTo((51, 2)), "only the first one that left is left out");
@@ -76,23 +71,20 @@ internal sealed class HotKeyTimeoutTests : HotKeyFixture
     {
         int runs = 0,
             losses = 0;
-        await CompeteAsync(() => Store.PutAsync("n", 0).AsTask(), () => losses++ < 5);
+        await CompeteAsync(() => Store.PutAsync("n", 0), () => losses++ < 5);
         CancellationTokenSource[] leaving = [.. Enumerable.Range(0, 50).Select(_ => new CancellationTokenSource())];
         Task[] others;
         Task patient;
 
         // All wait behind this turn, so they come into the first run.
-        using (WriteOrder.Of(Store).Join("n"))
+        await KeyedLock.Of(Store).EnterAsync("n", Wait.Timeout, default);
+        others = [.. leaving.Select(source => Increment(source.Token))];
+        patient = Store.UpdateAsync<int>("n", n =>
         {
-            others = [.. leaving.Select(source => Increment(source.Token))];
-            patient = Store
-                .UpdateAsync<int>("n", n =>
-                {
-                    leaving[runs++].Cancel();
-                    return n + 1;
-                })
-                .AsTask();
-        }
+            leaving[runs++].Cancel();
+            return n + 1;
+        });
+        KeyedLock.Of(Store).Leave("n");
 
         await patient;
         Assert.That(runs, Is.EqualTo(1 + 5 + 1));
@@ -100,13 +92,17 @@ internal sealed class HotKeyTimeoutTests : HotKeyFixture
     }
 
     [Test]
-    public async Task A_blind_write_of_a_map_waits_for_earlier_ones_as_long_as_the_map_says()
+    public async Task An_update_of_a_map_waits_for_other_callers_of_its_key_as_long_as_the_map_says()
     {
-        LoomMap<string, int> map = new(Store, "m", new LoomMapOptions { Timeout = TimeSpan.FromMilliseconds(1) });
-        using KeyOrder.Turn earlier = WriteOrder.Of(Store).Join("m/r/n");
+        LoomMap<string, int> map = new(
+            Store,
+            "m",
+            new LoomMapOptions { ContentionTimeout = TimeSpan.FromMilliseconds(1) }
+        );
+        await KeyedLock.Of(Store).EnterAsync("m/r/n", Wait.Timeout, default);
 
         await Assert.ThatAsync(
-            () => map.PutAsync("n", 1).AsTask().WaitAsync(Attempts.DefaultTimeout * 0.9),
+            () => map.UpdateAsync("n", n => n + 1).WaitAsync(Attempts.DefaultTimeout * 0.9),
             Refused(LoomErrorCode.Overloaded)
         );
     }
@@ -114,12 +110,12 @@ internal sealed class HotKeyTimeoutTests : HotKeyFixture
     [Test]
     public async Task A_caller_whose_function_throws_does_not_outwait_its_timeout_while_the_commits_of_others_fail()
     {
-        LoomMap<string, int> hasty = new(Store, "m", new LoomMapOptions { Timeout = TimeSpan.FromTicks(1) }),
+        LoomMap<string, int> hasty = new(Store, "m", new LoomMapOptions { ContentionTimeout = TimeSpan.FromTicks(1) }),
             patient = new(Store, "m");
         Hold();
-        Task first = patient.UpdateAsync("n", n => n + 1).AsTask(),
-            thrower = hasty.UpdateAsync("n", _ => throw new FormatException()).AsTask(),
-            last = patient.UpdateAsync("n", n => n + 1).AsTask();
+        Task first = patient.UpdateAsync("n", n => n + 1),
+            thrower = hasty.UpdateAsync("n", _ => throw new FormatException()),
+            last = patient.UpdateAsync("n", n => n + 1);
         Node.Fault = isWrite => isWrite ? new RaftException(RaftErrorCode.NoQuorum, "", WriteOutcome.NotApplied) : null;
         Held.SetResult();
 
@@ -129,34 +125,15 @@ internal sealed class HotKeyTimeoutTests : HotKeyFixture
     }
 
     [Test]
-    public async Task A_write_waits_for_the_earlier_ones_of_its_key_only_until_its_timeout()
-    {
-        WriteOrder order = new();
-        Writer hasty = new(Store, Store) { Timeout = TimeSpan.FromMilliseconds(1) };
-        Task first = order.AddAsync(hasty, "n", async () => await Never(), default).AsTask();
-        Task put = order.SendAsync<int>(hasty, "n", () => throw new AssertionException("sent"), default).AsTask(),
-            add = order.AddAsync<int>(hasty, "n", () => throw new AssertionException("sent"), default).AsTask(),
-            commit = order.WaitAsync([KeyRange.Single("n")], hasty.Timeout, default).AsTask();
-
-        foreach (Task late in (Task[])[put, add, commit])
-        {
-            await Assert.ThatAsync(() => late.WaitAsync(Wait.Timeout), Refused(LoomErrorCode.Overloaded));
-        }
-
-        Assert.That(first.IsCompleted, Is.False);
-
-        static Task<int> Never() => new TaskCompletionSource<int>().Task;
-    }
-
-    [Test]
     public async Task The_timeout_of_one_caller_does_not_fail_a_caller_that_has_time_left()
     {
-        LoomMap<string, int> hasty = new(Store, "m", new LoomMapOptions { Timeout = TimeSpan.FromMilliseconds(200) }),
+        LoomMap<string, int> hasty =
+                new(Store, "m", new LoomMapOptions { ContentionTimeout = TimeSpan.FromMilliseconds(200) }),
             patient = new(Store, "m");
         Task? first = null;
-        await CompeteAsync(() => patient.PutAsync("n", 0).AsTask(), () => first is not { IsCompleted: true });
-        first = hasty.UpdateAsync("n", n => n + 1000).AsTask();
-        Task<int> second = patient.UpdateAsync("n", n => n + 1).AsTask();
+        await CompeteAsync(() => patient.PutAsync("n", 0), () => first is not { IsCompleted: true });
+        first = hasty.UpdateAsync("n", n => n + 1000);
+        Task<int> second = patient.UpdateAsync("n", n => n + 1);
 
         Assert.That(async () => await first, Refused(LoomErrorCode.Conflict));
         Assert.That(await second, Is.EqualTo(1));

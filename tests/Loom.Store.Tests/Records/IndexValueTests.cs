@@ -55,7 +55,11 @@ internal sealed class IndexValueTests
         Assert.That(await byTag.RebuildAsync(), Is.EqualTo(2));
         Assert.That(async () => await map.PutAsync(2, ["c", "b"]), Refused(LoomErrorCode.UniqueViolation));
 
-        await store.CommitAsync(t => t.Put(map, 1, ["a", "d"]).Put(map, 2, ["c", "b"]));
+        await store.CommitAsync(t =>
+        {
+            t.Put(map, 1, ["a", "d"]);
+            t.Put(map, 2, ["c", "b"]);
+        });
         Assert.That(await byTag.All().KeysAsync(), Is.EqualTo(new[] { 1, 2, 2, 1 }));
         await map.PutAsync(1, []);
         await map.DeleteAsync(2);

@@ -21,16 +21,16 @@ internal sealed class LoomIndexTests
         Assert.That(store.Status.Revision.Number, Is.GreaterThan(50));
         for (Revision at = new(1); at <= store.Status.Revision; at = at.Next)
         {
-            IReadOnlyList<LoomRecord<int, User>> all = (await users.Map.All().AtRevision(at).ToPageAsync(100)).Records;
+            IReadOnlyList<LoomRecord<int, User>> all = (await users.Map.All().AtRevision(at).ToPageAsync(100)).Items;
             LoomRecord<int, User>[] mailed =
             [
                 .. all.Where(r => r.Value.Email is not null).OrderBy(r => r.Value.Email, StringComparer.Ordinal),
             ];
             Assert.That(
-                (await users.ByAge.All().AtRevision(at).ToPageAsync(100)).Records,
+                (await users.ByAge.All().AtRevision(at).ToPageAsync(100)).Items,
                 Is.EqualTo(all.OrderBy(r => r.Value.Age))
             );
-            Assert.That((await users.ByEmail.All().AtRevision(at).ToPageAsync(100)).Records, Is.EqualTo(mailed));
+            Assert.That((await users.ByEmail.All().AtRevision(at).ToPageAsync(100)).Items, Is.EqualTo(mailed));
             Assert.That(await users.ByAge.All().AtRevision(at).CountAsync(), Is.EqualTo(all.Count));
             Assert.That(await users.ByEmail.All().AtRevision(at).CountAsync(), Is.EqualTo(mailed.Length));
         }
@@ -57,8 +57,12 @@ internal sealed class LoomIndexTests
             async () =>
                 await (
                     commits
-                        ? slow.CommitAsync(t => t.Put("other", 1).Put(map, 2, second)).AsTask()
-                        : (Task)map.PutAsync(2, second).AsTask()
+                        ? slow.CommitAsync(t =>
+                        {
+                            t.Put("other", 1);
+                            t.Put(map, 2, second);
+                        })
+                        : (Task)map.PutAsync(2, second)
                 ),
             Refused(LoomErrorCode.UniqueViolation).And.Message.Contains("email")
         );
@@ -67,8 +71,7 @@ internal sealed class LoomIndexTests
 
     [Test]
     public async Task A_commit_is_built_again_when_a_record_changes_and_its_own_conditions_stay_its_own(
-        [Values] bool deduplicates,
-        [Values] bool holds
+        [Values] bool deduplicates
     )
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -78,24 +81,19 @@ internal sealed class LoomIndexTests
         );
         Users users = new(slow);
 
-        TransactionResult result = await slow.CommitAsync(async t =>
+        Revision committed = await slow.CommitAsync(async t =>
         {
-            t.When(holds ? Conditions.Missing("x") : Conditions.Exists("x"));
             for (int key = 0; key < 10; key++)
             {
                 t.Put(users.Map, key, new User($"u{key}", 2));
             }
 
             await t.UpdateAsync<int>("count", old => old + 1);
-            t.Otherwise().Put(users.Map, 9, new User("otherwise", 2));
         });
 
-        Assert.That((result.Succeeded, result.Revision.Number), Is.EqualTo((holds, 3)));
-        Assert.That(
-            (store.Get<int>("count"), users.Map.Get(9)!.Email),
-            Is.EqualTo(holds ? (1, "u9") : (0, "otherwise"))
-        );
-        Assert.That(store.RawKeys("users/i/"), Has.Length.EqualTo(holds ? 20 : 2));
+        Assert.That(committed.Number, Is.EqualTo(3));
+        Assert.That((store.Get<int>("count"), users.Map.Get(9)!.Email), Is.EqualTo((1, "u9")));
+        Assert.That(store.RawKeys("users/i/"), Has.Length.EqualTo(20));
     }
 
     [Test]
@@ -103,7 +101,11 @@ internal sealed class LoomIndexTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomMap<int, User> map = new Users(store).Map;
-        await store.CommitAsync(t => t.Put(map, 1, new User("a", 1)).Delete(map, 1));
+        await store.CommitAsync(t =>
+        {
+            t.Put(map, 1, new User("a", 1));
+            t.Delete(map, 1);
+        });
         Assert.That(store.RawKeys(), Is.Empty);
     }
 
@@ -117,9 +119,9 @@ internal sealed class LoomIndexTests
                 await store.CommitAsync(async t =>
                 {
                     await t.UpdateAsync<int>("n", n => n);
-                    t.Range(future);
+                    await t.RangeAsync(future);
                 }),
-            Refused(LoomErrorCode.FutureRevision)
+            Throws.InvalidOperationException.With.Message.Contains("a later revision")
         );
     }
 
@@ -129,12 +131,21 @@ internal sealed class LoomIndexTests
         await using LoomStore store = ImmediateNode.OpenStore();
         Users users = new(store);
 
-        ValueTask<TransactionResult> InsertAsync(int key, string email) =>
-            store.CommitAsync(t => t.PutIfUnchanged(users.Map, key, new User(email, 1), default));
-        TransactionResult first = await InsertAsync(1, "a");
-        Assert.That(async () => await InsertAsync(2, "a"), Refused(LoomErrorCode.UniqueViolation));
-        Assert.That((await InsertAsync(1, "b")).Succeeded, Is.False);
-        await store.CommitAsync(t => t.PutIfUnchanged(users.Map, 1, new User("c", 1), first.Revision));
+        Task<bool> PutIfAsync(int key, string email, Revision? expected) =>
+            store.CommitAsync(async t =>
+            {
+                bool isUnchanged = (await t.GetRecordAsync(users.Map, key))?.Revision == expected;
+                if (isUnchanged)
+                {
+                    t.Put(users.Map, key, new User(email, 1));
+                }
+
+                return isUnchanged;
+            });
+        Assert.That(await PutIfAsync(1, "a", null), Is.True);
+        Assert.That(async () => await PutIfAsync(2, "a", null), Refused(LoomErrorCode.UniqueViolation));
+        Assert.That(await PutIfAsync(1, "b", null), Is.False);
+        Assert.That(await PutIfAsync(1, "c", users.Map.GetRecord(1)!.Revision), Is.True);
         Assert.That(store.RawKeys("users/i/email/"), Is.EqualTo(new[] { "users/i/email/c\0" }));
     }
 
@@ -214,9 +225,13 @@ internal sealed class LoomIndexTests
         await (
             way switch
             {
-                "put" => (Task)older.PutAsync(1, Stage.New).AsTask(),
-                "delete" => older.DeleteAsync(1).AsTask(),
-                _ => store.CommitAsync(t => t.Delete(older, 1).Put("n", store.Get<int>("n"))).AsTask(),
+                "put" => (Task)older.PutAsync(1, Stage.New),
+                "delete" => older.DeleteAsync(1),
+                _ => store.CommitAsync(t =>
+                {
+                    t.Delete(older, 1);
+                    t.Put("n", store.Get<int>("n"));
+                }),
             }
         );
         Assert.That(store.RawKeys("m/i/"), Has.Length.EqualTo(way == "put" ? 2 : 0).And.All.Contains("/new"));
@@ -257,12 +272,14 @@ internal sealed class LoomIndexTests
                 await (
                     random.Next(5) switch
                     {
-                        0 => (Task)map.DeleteAsync(key).AsTask(),
-                        1 => map.UpdateAsync(key, old => user with { Age = (old?.Age ?? 0) + 1 }).AsTask(),
-                        2 => process
-                            .CommitAsync(t => t.Put(map, key, user with { Notes = "" }).Delete(map, (key + 1) % 4))
-                            .AsTask(),
-                        _ => map.PutAsync(key, user).AsTask(),
+                        0 => (Task)map.DeleteAsync(key),
+                        1 => map.UpdateAsync(key, old => user with { Age = (old?.Age ?? 0) + 1 }),
+                        2 => process.CommitAsync(t =>
+                        {
+                            t.Put(map, key, user with { Notes = "" });
+                            t.Delete(map, (key + 1) % 4);
+                        }),
+                        _ => map.PutAsync(key, user),
                     }
                 );
             }

@@ -95,13 +95,13 @@ internal sealed class LoomMapTests
         Assert.That(await map.WithPrefix("a").KeysAsync(), Is.EqualTo(keys[..4]));
         Assert.That(await map.From(keys[1]).KeysAsync(), Is.EqualTo(keys[1..]));
         Assert.That(await map.Before(keys[1]).KeysAsync(), Is.EqualTo(keys[..1]));
-        Assert.That(await map.Between(keys[1], keys[3]).KeysAsync(), Is.EqualTo(keys[1..3]));
+        Assert.That(await map.InRange(keys[1], keys[3]).KeysAsync(), Is.EqualTo(keys[1..3]));
         Assert.That((await map.All().Descending().FirstOrDefaultAsync())!.Key, Is.EqualTo(keys[4]));
 
         Revision then = await store.ReadBarrierAsync();
         await map.PutAsync(("c", 0), 50);
         LoomQuery<(string, long), int> old = map.All().AtRevision(then),
-            none = map.Between(keys[3], keys[1]);
+            none = map.InRange(keys[3], keys[1]);
         Assert.That((await old.CountAsync(), await old.SumAsync(n => n)), Is.EqualTo((5, 4)));
         Assert.That((await old.MaxAsync(n => n), await old.MinAsync(n => n)), Is.EqualTo((2, -1)));
         Assert.That((await none.CountAsync(), await none.MaxAsync(n => n)), Is.EqualTo((0L, (int?)null)));
@@ -122,7 +122,7 @@ internal sealed class LoomMapTests
         int last = descending ? 0 : 299;
         int sum = await query.SumAsync(n =>
         {
-            map.PutAsync(last, 2).AsTask().GetAwaiter().GetResult();
+            map.PutAsync(last, 2).GetAwaiter().GetResult();
             return n;
         });
         Assert.That(sum, Is.EqualTo(300));
@@ -132,12 +132,12 @@ internal sealed class LoomMapTests
         LoomPage<int, int> second = await query.ToPageAsync(100, first.NextCursor);
         LoomPage<int, int> third = await query.ToPageAsync(100, second.NextCursor);
         Assert.That(
-            first.Records.Concat(second.Records).Concat(third.Records).Select(record => record.Key),
+            first.Items.Concat(second.Items).Concat(third.Items).Select(record => record.Key),
             Is.EqualTo(Enumerable.Range(0, 300).Select(i => descending ? 299 - i : i))
         );
         Assert.That((third.NextCursor, third.Revision), Is.EqualTo(((string?)null, first.Revision)));
 
-        Assert.That(async () => await map.Between(120, 130).ToPageAsync(1, first.NextCursor), Throws.ArgumentException);
+        Assert.That(async () => await map.InRange(120, 130).ToPageAsync(1, first.NextCursor), Throws.ArgumentException);
         Assert.That(async () => await query.ToPageAsync(1, "no cursor!"), Throws.ArgumentException);
         await store.Maintenance.CompactAsync(store.Status.Revision);
         Assert.That(async () => await query.ToPageAsync(1, first.NextCursor), Refused(LoomErrorCode.Compacted));
@@ -178,7 +178,12 @@ internal sealed class LoomMapTests
         string large = new('x', 1000);
         IAsyncEnumerable<LoomChange<int, string>> watch = map.WatchAsync(cancellationToken: limit.Token);
         Revision put = await map.PutAsync(1, large);
-        Revision both = (await store.CommitAsync(t => t.Delete(map, 1).Put(map, 2, "b").Put("plain/a", 5))).Revision;
+        Revision both = await store.CommitAsync(t =>
+        {
+            t.Delete(map, 1);
+            t.Put(map, 2, "b");
+            t.Put("plain/a", 5);
+        });
 
         await using IAsyncEnumerator<LoomChange<int, string>> changes = watch.GetAsyncEnumerator();
         LoomChange<int, string>[] expected =

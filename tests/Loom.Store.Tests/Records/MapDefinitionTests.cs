@@ -17,10 +17,18 @@ internal sealed class MapDefinitionTests
         ["update"] = async (_, map) => await map.UpdateAsync(1, _ => Ann),
         ["unchanged"] = async (_, map) => await map.PutIfUnchangedAsync(1, Ann, map.GetRecord(1)!.Revision),
         ["delete"] = async (_, map) => await map.DeleteAsync(1),
-        ["commit"] = async (store, map) => await store.CommitAsync(t => t.Put("other", 1).Put(map, 1, Ann)),
-        ["commit delete"] = async (store, map) => await store.CommitAsync(t => t.Put("other", 1).Delete(map, 1)),
-        ["otherwise"] = async (store, map) =>
-            await store.CommitAsync(t => t.When(Conditions.Exists("no")).Otherwise().Put("other", 1).Delete(map, 1)),
+        ["commit"] = async (store, map) =>
+            await store.CommitAsync(t =>
+            {
+                t.Put("other", 1);
+                t.Put(map, 1, Ann);
+            }),
+        ["commit delete"] = async (store, map) =>
+            await store.CommitAsync(t =>
+            {
+                t.Put("other", 1);
+                t.Delete(map, 1);
+            }),
     };
 
     internal static IEnumerable<string> Ways => Writes.Keys;
@@ -52,7 +60,11 @@ internal sealed class MapDefinitionTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomMap<int, User> map = Indexed(store).Map;
-        await store.CommitAsync(t => t.PutIfUnchanged(map, 1, Ann, default).PutIfUnchanged(map, 2, Ann, default));
+        await store.CommitAsync(t =>
+        {
+            t.Put(map, 1, Ann);
+            t.Put(map, 2, Ann);
+        });
         Assert.That(
             Definition(store),
             Does.StartWith("""{"Version":1,"Indexes":[{"Name":"age","Type":"integer","Build":0,"OptionalUntil":"2""")
@@ -108,11 +120,7 @@ internal sealed class MapDefinitionTests
         {
             OptionalUntil = stored.Indexes[0].OptionalUntil - TimeSpan.FromDays(7.1),
         };
-        await (
-            rebuilds
-                ? (Task)byAge.RebuildAsync().AsTask()
-                : store.PutAsync("m/.definition", stored.With(older)).AsTask()
-        );
+        await (rebuilds ? (Task)byAge.RebuildAsync() : store.PutAsync("m/.definition", stored.With(older)));
         Assert.That(async () => await Plain(store).PutAsync(2, Ann), Refused(LoomErrorCode.OutdatedMap));
     }
 
@@ -134,7 +142,7 @@ internal sealed class MapDefinitionTests
         await using LoomStore store = ImmediateNode.OpenStore();
         ILoomReplica slow = BeforeFirstTransaction(store, async () => await Plain(store).PutAsync(9, Ann));
         (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(slow);
-        await (commits ? slow.CommitAsync(t => t.Put(map, 1, Ann)).AsTask() : (Task)map.PutAsync(1, Ann).AsTask());
+        await (commits ? slow.CommitAsync(t => t.Put(map, 1, Ann)) : (Task)map.PutAsync(1, Ann));
         Assert.That(async () => await byAge.All().CountAsync(), Refused(LoomErrorCode.IndexNotBuilt));
     }
 
@@ -207,10 +215,7 @@ internal sealed class MapDefinitionTests
         await using LoomStore store = ImmediateNode.OpenStore();
         List<string> calls = [];
         await Plain(OtherProcess.Of(store, calls.Add)).PutAsync(1, Ann);
-        Assert.That(
-            calls.Where(call => !call.StartsWith("get_", StringComparison.Ordinal)),
-            Is.EqualTo(new[] { nameof(store.TransactAsync) })
-        );
+        Assert.That(calls, Is.EqualTo(new[] { nameof(store.TransactAsync) }));
         Assert.That(store.Range(new RangeQuery(KeyRange.All)).TotalCount, Is.EqualTo(1));
     }
 

@@ -56,7 +56,11 @@ internal sealed class MapVersionTests
         await Second(store).PutAsync(1, new User(null, 12));
         Assert.That(await old.DeleteAsync(2), Is.False);
         await old.PutAsync(2, new User(null, 2));
-        await store.CommitAsync(t => t.Put(old, 3, new User(null, 3)).Put(old, 4, new User(null, 4)));
+        await store.CommitAsync(t =>
+        {
+            t.Put(old, 3, new User(null, 3));
+            t.Put(old, 4, new User(null, 4));
+        });
         Assert.That(await Plain(store).DeleteAsync(4), Is.True);
 
         Assert.That(await Second(store).All().SumAsync(user => user.Age), Is.EqualTo(12 + 24 + 36));

@@ -99,7 +99,7 @@ internal sealed partial class RecordsSampleTests
         Assert.That(pantry.Get("eggs")!.Count, Is.EqualTo(24));
         Assert.That((apple!.Count, store.Get<Item>("stock/apple")!.Count, visits), Is.EqualTo((10, 7, 1)));
         Assert.That(await shipping.GetAsync($"order-{next}", ct), Is.Not.Null);
-        Assert.That((billed!.Key, second.Records[0].Key), Is.EqualTo((id, next)));
+        Assert.That((billed!.Key, second.Items[0].Key), Is.EqualTo((id, next)));
         Assert.That((count, sum, largest), Is.EqualTo((2, 15.50m, 12.50m)));
     }
 
@@ -120,6 +120,34 @@ internal sealed partial class RecordsSampleTests
                 EmbeddingSampleTests.Lines(sample.Split("```csharp\n")[1].Split("```")[0]),
                 Is.EqualTo(EmbeddingSampleTests.Lines(code))
             );
+        }
+    }
+
+    [Test]
+    public async Task A_coupon_is_redeemed_once()
+    {
+        await using LoomStore store = Loom.TestSupport.ImmediateNode.OpenStore();
+        await store.PutAsync("coupon/7", 100);
+
+        Assert.That(await Task.WhenAll(RedeemAsync(), RedeemAsync()), Is.EquivalentTo([true, false]));
+        Assert.That(await store.GetAsync<int>("gift/ann"), Is.EqualTo(100));
+
+        async Task<bool> RedeemAsync()
+        {
+            // sample: result
+            bool isRedeemed = await store.CommitAsync(async t =>
+            {
+                if (await t.GetAsync<int?>("coupon/7") is not { } amount)
+                {
+                    return false;
+                }
+
+                t.Delete("coupon/7");
+                t.Put("gift/ann", amount, TimeSpan.FromDays(30));
+                return true;
+            });
+            // end
+            return isRedeemed;
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Text;
 using System.Text.Json.Serialization;
 using Loom.Raft;
@@ -32,7 +31,7 @@ internal static class Shop
     public static async Task<List<TKey>> KeysAsync<TKey, TValue>(this LoomQuery<TKey, TValue> query)
     {
         List<TKey> keys = [];
-        await foreach (LoomRecord<TKey, TValue> record in query.ReadAsync())
+        await foreach (LoomRecord<TKey, TValue> record in query)
         {
             keys.Add(record.Key);
         }
@@ -53,7 +52,7 @@ internal static class Shop
     public static async Task PassAsync(this LoomStore store, ImmediateNode node, TimeSpan time)
     {
         node.ClusterTime += time.Ticks * 100;
-        long[] leases = [.. (await store.Leases.ListAsync()).Ids.Order()];
+        long[] leases = [.. (await store.Leases.ListAsync()).Ids.Select(id => id.Number).Order()];
         await store.Replica.ProposeAsync(new LeaseExpireCommand(node.Status.Term, leases), CancellationToken.None);
     }
 
@@ -117,38 +116,33 @@ internal sealed class People
 }
 
 /// <summary>The same store as another process has it: with its own queues, leases and blocks of ids.</summary>
-internal class OtherProcess : DispatchProxy
+internal sealed class OtherProcess(ILoomReplica store, Action<string>? before) : ForwardingStore(store)
 {
-    private ILoomReplica store = null!;
-    private Action<string>? before;
-
-    /// <summary>If not 0, <c>Get</c> answers as of this revision, until the next barrier or transaction.</summary>
+    /// <summary>If not 0, a range read returns the keys as of this revision, until the next barrier or transaction.</summary>
     public long BehindAt { get; set; }
 
-    public static ILoomReplica Of(ILoomReplica store, Action<string>? before = null)
-    {
-        ILoomReplica proxy = Create<ILoomReplica, OtherProcess>();
-        (((OtherProcess)proxy).store, ((OtherProcess)proxy).before) = (store, before);
-        return proxy;
-    }
+    public static ILoomReplica Of(ILoomReplica store, Action<string>? before = null) => new OtherProcess(store, before);
 
-    protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+    public override RangeResult Range(RangeQuery query) => AsIfBehind(base.Range(Behind(query)));
+
+    public override async ValueTask<RangeResult> RangeAsync(
+        RangeQuery query,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken = default
+    ) => AsIfBehind(await base.RangeAsync(Behind(query), consistency, cancellationToken));
+
+    protected override void OnCall(string name)
     {
-        before?.Invoke(targetMethod!.Name);
-        if (targetMethod!.Name is nameof(ILoomReplica.ReadBarrierAsync) or nameof(ILoomReplica.TransactAsync))
+        before?.Invoke(name);
+        if (name is nameof(ReadBarrierAsync) or nameof(TransactAsync))
         {
             BehindAt = 0;
         }
-
-        return targetMethod.Name == nameof(ILoomReplica.Get) && BehindAt != 0
-            ? store
-                .Range(
-                    new RangeQuery(KeyRange.Single((ReadOnlyMemory<byte>)args![0]!))
-                    {
-                        Revision = new Revision(BehindAt),
-                    }
-                )
-                .KeyValues.SingleOrDefault()
-            : targetMethod.Invoke(store, BindingFlags.DoNotWrapExceptions, null, args, null);
     }
+
+    private RangeQuery Behind(RangeQuery query) =>
+        BehindAt == 0 ? query : query with { Revision = new Revision(BehindAt) };
+
+    private RangeResult AsIfBehind(RangeResult result) =>
+        BehindAt == 0 ? result : result with { Revision = new Revision(BehindAt) };
 }

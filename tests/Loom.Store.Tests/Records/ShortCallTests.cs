@@ -20,7 +20,7 @@ internal sealed class ShortCallTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.PutAsync("k", text);
-        await store.CommitAsync(t => t.When(Conditions.Value("k") == text).Put("copy", text));
+        await store.TransactAsync(t => t.When(Conditions.Value("k") == text).Put("copy", text));
 
         foreach (string key in (string[])["k", "copy"])
         {

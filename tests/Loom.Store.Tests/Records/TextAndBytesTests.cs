@@ -64,7 +64,7 @@ internal sealed class TextAndBytesTests
             .GetAsyncEnumerator();
         await watch.MoveNextAsync();
         Assert.That(watch.Current.Value, Is.EqualTo(text));
-        Assert.That((await store.CommitAsync(t => t.When(Conditions.Value("c/k") == text))).Succeeded);
+        Assert.That((await store.TransactAsync(t => t.When(Conditions.Value("c/k") == text))).Succeeded);
         using ConfigurationRoot configuration = (ConfigurationRoot)
             new ConfigurationBuilder().AddLoom(store, "c/").Build();
         Assert.That(configuration["k"], Is.EqualTo(text));

@@ -1,3 +1,4 @@
+using Loom.Raft.Consensus;
 using Loom.Store.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -33,6 +34,28 @@ internal sealed class TimeToLiveTests
         Assert.That(await byAge.All().KeysAsync(), Is.EqualTo(new[] { 2 }), "put again without a time to live");
         await map.DeleteAsync(2);
         Assert.That(store.RawKeys(), Is.Empty);
+    }
+
+    // The tooltip of PutAsync and the pages give these figures. The test store has no margin for clocks, so the test
+    // moves it by the time that a real leader counts.
+    [Test]
+    public async Task A_time_to_live_of_100_seconds_lasts_110_to_113([Values(0, 1, 2)] int way)
+    {
+        await using Loom.Testing.LoomTestStore test = new();
+        LoomStore store = test.Store;
+        TimeSpan asked = TimeSpan.FromSeconds(100);
+
+        // The last way finds a known lease with the longest time that it may share.
+        await store.PutAsync("other", 1, way == 2 ? TimeSpan.FromSeconds(100.9) : Day);
+        await (way == 1 ? store.CommitAsync(t => t.Put("k", 1, asked)) : store.PutAsync("k", 1, asked));
+
+        await test.AdvanceAsync(CountedByLeader(110));
+        Assert.That(store.Get("k"), Is.Not.Null);
+        await test.AdvanceAsync(CountedByLeader(3));
+        Assert.That(store.Get("k"), Is.Null);
+
+        static TimeSpan CountedByLeader(int seconds) =>
+            TimeSpan.FromTicks(ClusterTime.AtLeast(seconds * TimeSpan.TicksPerSecond));
     }
 
     [Test]

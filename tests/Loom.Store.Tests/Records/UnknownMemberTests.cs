@@ -33,19 +33,19 @@ public sealed partial class UnknownMemberTests
         ["get and put, key"] = async (store, _) =>
             await store.CommitAsync(async t => t.Put(Key, Grow(await t.GetAsync<Site>(Key)))),
         ["plain get and two puts"] = async (store, map) =>
-            await store.CommitAsync(t => t.Put(map, "k", map.Get("k")!).Put(map, "k", Grow(map.Get("k")))),
+            await store.CommitAsync(t =>
+            {
+                t.Put(map, "k", map.Get("k")!);
+                t.Put(map, "k", Grow(map.Get("k")));
+            }),
         ["query and put"] = async (store, map) =>
             await store.CommitAsync(async t => t.Put(map, "k", Grow((await map.All().FirstOrDefaultAsync())!.Value))),
-        ["commit, unchanged"] = async (store, map) =>
-        {
-            LoomRecord<string, Site> old = map.GetRecord("k")!;
-            await store.CommitAsync(t => t.PutIfUnchanged(map, "k", Grow(old.Value), old.Revision));
-        },
-        ["condition and put"] = async (store, map) =>
-        {
-            LoomRecord<string, Site> old = map.GetRecord("k")!;
-            await store.CommitAsync(t => t.When(Conditions.ModRevision(Key) == old.Revision).Put(Key, Grow(old.Value)));
-        },
+        ["get record and put, map"] = async (store, map) =>
+            await store.CommitAsync(async t => t.Put(map, "k", Grow((await t.GetRecordAsync(map, "k"))!.Value))),
+        ["get record and put with a time to live, key"] = async (store, _) =>
+            await store.CommitAsync(async t =>
+                t.Put(Key, Grow((await t.GetRecordAsync<Site>(Key))!.Value), TimeSpan.FromDays(1))
+            ),
     };
 
     /// <summary>A change, and the name and X of each part afterwards. Null: the change is refused.</summary>
@@ -160,10 +160,14 @@ public sealed partial class UnknownMemberTests
         await (
             way switch
             {
-                0 => (Task)map.PutAsync("k", site).AsTask(),
-                1 => store.CommitAsync(t => t.Put(map, "k", site)).AsTask(),
-                2 => store.CommitAsync(t => t.Put(Key, site)).AsTask(),
-                _ => store.CommitAsync(t => t.Delete(map, map.GetRecord("k")!.Key).Put(map, "k", site)).AsTask(),
+                0 => (Task)map.PutAsync("k", site),
+                1 => store.CommitAsync(t => t.Put(map, "k", site)),
+                2 => store.CommitAsync(t => t.Put(Key, site)),
+                _ => store.CommitAsync(t =>
+                {
+                    t.Delete(map, map.GetRecord("k")!.Key);
+                    t.Put(map, "k", site);
+                }),
             }
         );
         Assert.That(store.Get<string>(Key), Does.Not.Contain("X"));
@@ -177,7 +181,7 @@ public sealed partial class UnknownMemberTests
         Site other = new(1, null, null, [new("n")], []);
         Revision old = await map.PutAsync("k", other);
         await store.PutAsync(Key, Stored);
-        Assert.That((await store.CommitAsync(t => t.PutIfUnchanged(map, "k", other, old))).Succeeded, Is.False);
+        Assert.That(await map.PutIfUnchangedAsync("k", other, old), Is.Null);
     }
 
     [Test]

@@ -51,14 +51,12 @@ internal sealed class UpdateTests
                 Enumerable
                     .Range(0, 40)
                     .Select(i =>
-                        store
-                            .CommitAsync(async t =>
-                            {
-                                // Both orders of the keys: the turns must not lock each other out.
-                                await t.UpdateAsync(map, i % 2, old => old + 1);
-                                await t.UpdateAsync(map, 1 - (i % 2), old => old + 1);
-                            })
-                            .AsTask()
+                        store.CommitAsync(async t =>
+                        {
+                            // Both orders of the keys: the turns must not lock each other out.
+                            await t.UpdateAsync(map, i % 2, old => old + 1);
+                            await t.UpdateAsync(map, 1 - (i % 2), old => old + 1);
+                        })
                     )
             );
             Assert.That((map.Get(0), map.Get(1)), Is.EqualTo((40, 40)));
@@ -150,10 +148,14 @@ internal sealed class UpdateTests
         {
             if (call == nameof(ILoomStore.TransactAsync))
             {
-                winner.PutAsync("n", 7).AsTask().GetAwaiter().GetResult();
+                winner.PutAsync("n", 7).GetAwaiter().GetResult();
             }
         });
-        LoomMap<string, int> map = new(unlucky, "m", new LoomMapOptions { Timeout = TimeSpan.FromMilliseconds(1) });
+        LoomMap<string, int> map = new(
+            unlucky,
+            "m",
+            new LoomMapOptions { ContentionTimeout = TimeSpan.FromMilliseconds(1) }
+        );
 
         Assert.That(async () => await map.UpdateAsync("n", old => old + 1), Refused(LoomErrorCode.Conflict));
         Assert.That(map.Get("n"), Is.EqualTo(7));

@@ -42,7 +42,10 @@ internal sealed class AuthorizationTests
                 [
                     .. Enumerable
                         .Range(0, 60)
-                        .Select(i => new PutOperation("a/k"u8.ToArray(), default) { Lease = ids[i % ids.Length] }),
+                        .Select(i => new PutOperation("a/k"u8.ToArray(), default)
+                        {
+                            Lease = new LeaseId(ids[i % ids.Length]),
+                        }),
                 ]
             )
         );

@@ -81,7 +81,7 @@ internal sealed class CompareRuleTests
         Transact(
             machine,
             [],
-            [.. Enumerable.Range(0, Keys).Select(i => new PutOperation(Key(i), default) { Lease = 7 })]
+            [.. Enumerable.Range(0, Keys).Select(i => new PutOperation(Key(i), default) { Lease = new LeaseId(7) })]
         );
         Assert.That((HaveLease(7), HaveLease(0)), Is.EqualTo((true, false)));
         Transact(machine, [], [new PutOperation(Key(500), default)]);

@@ -111,7 +111,7 @@ internal sealed class ImportModelTests
                 pair.Value,
                 pair.CreateRevision.Number,
                 pair.Version,
-                pair.Lease
+                pair.Lease.Number
             );
         }
     }

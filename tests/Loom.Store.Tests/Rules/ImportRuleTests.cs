@@ -37,10 +37,10 @@ internal sealed class ImportRuleTests
             () => waiting,
             () => store.GetAsync(A).AsTask(),
             () => Task.FromResult(store.Range(new RangeQuery(KeyRange.All))),
-            () => store.PutAsync(A, A).AsTask(),
-            () => store.DeleteAsync(KeyRange.Single(A)).AsTask(),
+            () => store.PutAsync(A, A),
+            () => store.DeleteAsync(KeyRange.Single(A)),
             () => Task.FromResult(store.WatchAsync(new WatchQuery(KeyRange.All))),
-            () => store.Leases.RevokeAsync(5).AsTask(),
+            () => store.Leases.RevokeAsync(new LeaseId(5)),
             () => store.Maintenance.CompactAsync(new Revision(2)),
             () => store.Maintenance.OpenBackupAsync(),
         ];
@@ -54,7 +54,7 @@ internal sealed class ImportRuleTests
         Assert.That(store.Status.Warnings, Has.One.Contains("An import"));
 
         await ApplyAsync(new ImportFinish(1, 2, default));
-        Assert.That(store.Get(A)?.Lease, Is.EqualTo(5));
+        Assert.That(store.Get(A)?.Lease.Number, Is.EqualTo(5));
         Assert.That((await store.PutAsync(A, A)).Number, Is.EqualTo(3));
     }
 

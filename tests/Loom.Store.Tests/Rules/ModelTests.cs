@@ -52,7 +52,9 @@ internal sealed class ModelTests
     private const long Pause = 700_000_000;
 
     private static readonly Gen<Operation> Write = Gen.OneOf(
-        Gen.Select(Key, Value, Lease, (key, value, lease) => (Operation)new PutOperation(key, value) { Lease = lease }),
+        Gen.Select(Key, Value, Lease, (key, value, lease) =>
+            (Operation)new PutOperation(key, value) { Lease = new LeaseId(lease) }
+        ),
         Range.Select(range => (Operation)new DeleteOperation(range))
     );
 
@@ -73,7 +75,7 @@ internal sealed class ModelTests
                         {
                             KeepValue = keep,
                             IncludePrevious = true,
-                            Lease = lease,
+                            Lease = new LeaseId(lease),
                         }
                     ))),
         (

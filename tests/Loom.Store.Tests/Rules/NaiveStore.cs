@@ -45,7 +45,7 @@ internal sealed class NaiveStore
 
     /// <summary>The keys that live and name the lease, in key order.</summary>
     public IEnumerable<string> KeysOf(long lease) =>
-        Now.Where(pair => pair.Value.Lease == lease).Select(pair => pair.Key);
+        Now.Where(pair => pair.Value.Lease.Number == lease).Select(pair => pair.Key);
 
     public LoomErrorCode Grant(long id, long seconds) =>
         Leases.TryAdd(id, new NaiveLease(seconds, Time + (seconds * 1_000_000_000))) ? 0 : LoomErrorCode.LeaseExists;
@@ -70,7 +70,10 @@ internal sealed class NaiveStore
     {
         long ended = ids.Count(Leases.Remove);
         // Lease by lease, and the keys of each in key order.
-        string[] keys = [.. ids.SelectMany(id => Now.Where(pair => pair.Value.Lease == id).Select(pair => pair.Key))];
+        string[] keys =
+        [
+            .. ids.SelectMany(id => Now.Where(pair => pair.Value.Lease.Number == id).Select(pair => pair.Key)),
+        ];
         if (ended > 0 && keys.Length > 0)
         {
             Commit(state => Remove(state, keys));
@@ -100,7 +103,7 @@ internal sealed class NaiveStore
 
     public LoomErrorCode Put(PutOperation put)
     {
-        if (put.Lease != 0 && !Leases.ContainsKey(put.Lease))
+        if (put.Lease != LeaseId.None && !Leases.ContainsKey(put.Lease.Number))
         {
             return LoomErrorCode.LeaseNotFound;
         }
@@ -151,7 +154,7 @@ internal sealed class NaiveStore
         IReadOnlyList<Operation> branch = held ? transaction.Success : transaction.Failure;
         if (
             branch.Any(operation =>
-                operation is PutOperation { Lease: not 0 and long lease } && !Leases.ContainsKey(lease)
+                operation is PutOperation { Lease.Number: not 0 and long lease } && !Leases.ContainsKey(lease)
             )
         )
         {
@@ -243,7 +246,7 @@ internal sealed class NaiveStore
             staged.Add(
                 new WatchEvent(
                     WatchEventKind.Delete,
-                    new KeyValue(state[key].Key, default, default, new Revision(Revision + 1), 0, 0),
+                    new KeyValue(state[key].Key, default, default, new Revision(Revision + 1), 0, LeaseId.None),
                     Now.GetValueOrDefault(key)
                 )
             );
@@ -267,7 +270,7 @@ internal sealed class NaiveStore
                     CompareTarget.Version => pair.Version.CompareTo(compare.Number),
                     CompareTarget.Create => pair.CreateRevision.Number.CompareTo(compare.Number),
                     CompareTarget.Mod => pair.ModRevision.Number.CompareTo(compare.Number),
-                    CompareTarget.Lease => pair.Lease.CompareTo(compare.Number),
+                    CompareTarget.Lease => pair.Lease.Number.CompareTo(compare.Number),
                     _ => string.CompareOrdinal(Text(pair.Value), Text(compare.Value)),
                 }
             )

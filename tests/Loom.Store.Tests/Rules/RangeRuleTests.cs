@@ -76,7 +76,7 @@ internal sealed class RangeRuleTests
                     Operation[] puts =
                     [
                         .. last.OfType<PutCommand>()
-                            .Where(put => put.Put is { Lease: 0, KeepValue: false, KeepLease: false })
+                            .Where(put => put.Put is { Lease.Number: 0, KeepValue: false, KeepLease: false })
                             .Select(put => put.Put)
                             .DistinctBy(put => Convert.ToHexString(put.Key.Span)),
                     ];

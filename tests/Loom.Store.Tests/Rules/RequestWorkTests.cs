@@ -162,10 +162,10 @@ internal sealed class RequestWorkTests
     public async Task Keys_with_leases_are_read_for_their_keys()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _);
-        await store.Leases.GrantAsync(TimeSpan.FromMinutes(10), 7);
+        await store.Leases.GrantAsync(TimeSpan.FromMinutes(10), new LeaseId(7));
         for (int i = 0; i < 70; i++)
         {
-            await store.PutAsync(Key(i), new byte[1 << 20], 7);
+            await store.PutAsync(Key(i), new byte[1 << 20], new LeaseId(7));
         }
 
         await RefuseAsync(async () =>

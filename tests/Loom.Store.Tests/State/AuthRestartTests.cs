@@ -259,7 +259,7 @@ internal sealed class AuthRestartTests
         await store.Auth.GrantRoleAsync("ann", "r");
         await store.Auth.EnableAsync();
         await store.PutAsync(B("b"), B("1"));
-        await store.As(LoomIdentity.FromUser("ann")).Leases.GrantAsync(TimeSpan.FromDays(1), Lease);
+        await store.As(LoomIdentity.FromUser("ann")).Leases.GrantAsync(TimeSpan.FromDays(1), new LeaseId(Lease));
         await store.Auth.DeleteUserAsync("gone");
     }
 
@@ -293,6 +293,9 @@ internal sealed class AuthRestartTests
         await ann.PutAsync(B("a/1"), B("v"));
         await DeniedAsync(() => ann.PutAsync(B("b"), B("2")), LoomErrorCode.PermissionDenied);
     }
+
+    private static async Task DeniedAsync(Func<Task> call, LoomErrorCode code) =>
+        Assert.That((await Assert.ThrowsAsync<LoomException>(async () => await call()))!.Code, Is.EqualTo(code));
 
     private static async Task DeniedAsync<T>(Func<ValueTask<T>> call, LoomErrorCode code) =>
         Assert.That((await Assert.ThrowsAsync<LoomException>(async () => await call()))!.Code, Is.EqualTo(code));

@@ -70,38 +70,38 @@ internal sealed class LeaseRestartTests
 
     private static async Task FillAsync(LoomStore store)
     {
-        await store.Leases.GrantAsync(TimeSpan.FromSeconds(500), id: 1);
-        await store.Leases.GrantAsync(TimeSpan.FromSeconds(100), id: 2);
-        await store.Leases.GrantAsync(TimeSpan.FromSeconds(400), id: 3);
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(500), id: new LeaseId(1));
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(100), id: new LeaseId(2));
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(400), id: new LeaseId(3));
         foreach (char key in "hgfedcba")
         {
-            await store.PutAsync(Key(key), Key(key), lease: 1);
+            await store.PutAsync(Key(key), Key(key), lease: new LeaseId(1));
         }
 
-        await store.PutAsync(Key('b'), Key('x'), lease: 2);
+        await store.PutAsync(Key('b'), Key('x'), lease: new LeaseId(2));
         await store.PutAsync(Key('c'), Key('x'));
         await store.PutAsync(new PutOperation(Key('d'), Key('x')) { KeepLease = true });
         await store.DeleteAsync(KeyRange.Single(Key('e')));
         await store.DeleteAsync(KeyRange.Single(Key('f')));
-        await store.PutAsync(Key('f'), Key('x'), lease: 2);
-        await store.Leases.KeepAliveAsync(2);
-        await store.Leases.RevokeAsync(3);
+        await store.PutAsync(Key('f'), Key('x'), lease: new LeaseId(2));
+        await store.Leases.KeepAliveAsync(new LeaseId(2));
+        await store.Leases.RevokeAsync(new LeaseId(3));
     }
 
     private static async Task CheckAsync(LoomStore store)
     {
-        Assert.That((await store.Leases.ListAsync()).Ids, Is.EqualTo(new long[] { 2, 1 }));
-        LeaseState first = await store.Leases.GetAsync(1, keys: true);
-        LeaseState second = await store.Leases.GetAsync(2, keys: true);
+        Assert.That((await store.Leases.ListAsync()).Ids, Is.EqualTo([new LeaseId(2), new LeaseId(1)]));
+        LeaseState first = await store.Leases.GetAsync(new LeaseId(1), includeKeys: true);
+        LeaseState second = await store.Leases.GetAsync(new LeaseId(2), includeKeys: true);
         Assert.That((Keys(first), first.TimeToLive.TotalSeconds), Is.EqualTo(("adgh", 500.0)));
         Assert.That((Keys(second), second.TimeToLive.TotalSeconds), Is.EqualTo(("bf", 100.0)));
         Assert.That(first.Remaining.TotalSeconds, Is.InRange(400, 500));
-        await store.Leases.RevokeAsync(1);
+        await store.Leases.RevokeAsync(new LeaseId(1));
         Assert.That(
             Keys(store.Range(new RangeQuery(KeyRange.All)).KeyValues.Select(pair => pair.Key)),
             Is.EqualTo("bcf")
         );
-        await store.Leases.RevokeAsync(2);
+        await store.Leases.RevokeAsync(new LeaseId(2));
         Assert.That(
             Keys(store.Range(new RangeQuery(KeyRange.All)).KeyValues.Select(pair => pair.Key)),
             Is.EqualTo("c")

@@ -103,7 +103,7 @@ internal sealed class ClusterRepairTests
         Array.ForEach([0, 1, 2], member => Flip(FirstFile(cluster[member]), 5));
 
         Compare same = new(KeyRange.Single(Key(5)), CompareTarget.Value, CompareOperator.Equal, 0, Value(5));
-        Task writing = observer.TransactAsync(new([same], [new PutOperation(Key(Keys), Value(0))], [])).AsTask();
+        Task writing = observer.TransactAsync(new([same], [new PutOperation(Key(Keys), Value(0))], []));
         await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         foreach (LoomStore member in Enumerable.Range(0, 3).Select(i => cluster[i]))

@@ -63,11 +63,11 @@ internal sealed class DamagedRecordTests
         long revision = store.Status.Revision.Number;
         foreach (Transaction write in writes)
         {
-            await RequireRefusedAsync(() => store.TransactAsync(write).AsTask(), WriteOutcome.NotApplied);
+            await RequireRefusedAsync(() => store.TransactAsync(write), WriteOutcome.NotApplied);
         }
 
         PutOperation keeping = new(Key, default) { KeepValue = true };
-        await RequireRefusedAsync(() => store.PutAsync(keeping).AsTask(), WriteOutcome.NotApplied);
+        await RequireRefusedAsync(() => store.PutAsync(keeping), WriteOutcome.NotApplied);
         Assert.That((await store.PutAsync(Other)).Revision.Number, Is.EqualTo(revision + 1));
     }
 
@@ -82,7 +82,7 @@ internal sealed class DamagedRecordTests
         ];
         foreach (Transaction write in writes)
         {
-            await RequireRefusedAsync(() => store.TransactAsync(write).AsTask(), WriteOutcome.Unknown);
+            await RequireRefusedAsync(() => store.TransactAsync(write), WriteOutcome.Unknown);
         }
 
         await store.ReadBarrierAsync();

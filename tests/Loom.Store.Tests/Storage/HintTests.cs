@@ -37,7 +37,9 @@ internal sealed class HintTests
             live.ApplyMixed(600);
             live.Apply(CommandWriter.Encode(new LeaseGrantCommand(7, 60)));
             live.Apply(
-                CommandWriter.Encode(new PutCommand(new("leased"u8.ToArray(), new byte[3 << 20]) { Lease = 7 }))
+                CommandWriter.Encode(
+                    new PutCommand(new("leased"u8.ToArray(), new byte[3 << 20]) { Lease = new LeaseId(7) })
+                )
             );
             responses = Fill(live);
         }

@@ -59,7 +59,7 @@ internal sealed class LoomTestClusterTests
         await using LoomTestCluster cluster = new();
         LoomStore dead = cluster[killed];
         await using LockHandle first = await new LoomLock(dead, "jobs").AcquireAsync();
-        Task<LockHandle> waiter = new LoomLock(cluster[Other(killed)], "jobs").AcquireAsync().AsTask();
+        Task<LockHandle> waiter = new LoomLock(cluster[Other(killed)], "jobs").AcquireAsync();
 
         await cluster.KillAsync(killed);
 

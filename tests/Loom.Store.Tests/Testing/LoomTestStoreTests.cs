@@ -19,7 +19,10 @@ internal sealed class LoomTestStoreTests
         long lease = await test.Store.LeaseAsync("a", Life);
 
         await test.AdvanceAsync(TimeSpan.FromSeconds(5));
-        Assert.That((await test.Store.Leases.GetAsync(lease)).Remaining, Is.EqualTo(TimeSpan.FromSeconds(10)));
+        Assert.That(
+            (await test.Store.Leases.GetAsync(new LeaseId(lease))).Remaining,
+            Is.EqualTo(TimeSpan.FromSeconds(10))
+        );
         await test.AdvanceAsync(TimeSpan.FromSeconds(10) - Tick);
         Assert.That(test.Store.Read("a"), Is.EqualTo("here"));
         await test.AdvanceAsync(Tick);
@@ -67,7 +70,7 @@ internal sealed class LoomTestStoreTests
         await using LoomTestStore test = new(new LoomOptions { RequestTimeout = Texts.Timeout });
         LoomLock jobs = new(test.Store, "jobs");
         LockHandle hold = await jobs.AcquireAsync();
-        Task<LockHandle> waiter = jobs.AcquireAsync().AsTask();
+        Task<LockHandle> waiter = jobs.AcquireAsync();
 
         // The waiter is still on its way into the queue when the clock begins to move.
         await test.AdvanceAsync(TimeSpan.FromMinutes(30));
@@ -143,7 +146,7 @@ internal sealed class LoomTestStoreTests
             for (int i = 0; i < 5; i++)
             {
                 await Task.Delay(TimeSpan.FromSeconds(10), test.Time).ConfigureAwait(false);
-                await test.Store.Leases.KeepAliveAsync(lease).ConfigureAwait(false);
+                await test.Store.Leases.KeepAliveAsync(new LeaseId(lease)).ConfigureAwait(false);
                 await test.Store.WriteAsync("b", "1").ConfigureAwait(false);
                 seen.Add(test.Store.Time.GetUtcNow());
             }
@@ -252,8 +255,6 @@ internal sealed class LoomTestStoreTests
 
     private sealed class LateTime(TimeProvider time) : TimeProvider, IBrakedClock
     {
-        public bool KillsAfterEachStep => false;
-
         public override long TimestampFrequency => time.TimestampFrequency;
 
         public override long GetTimestamp() => time.GetTimestamp();

@@ -8,10 +8,10 @@ internal static class Texts
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     public static Task<Revision> WriteAsync(this ILoomReplica store, string key, string value, long lease = 0) =>
-        store.PutAsync(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value), lease).AsTask();
+        store.PutAsync(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value), new LeaseId(lease));
 
     public static Task<Revision> WriteAsync(this FencedStore store, string key, string value) =>
-        store.PutAsync(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value)).AsTask();
+        store.PutAsync(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value));
 
     public static string? Read(this ILoomReplica store, string key) =>
         store.Get(Encoding.UTF8.GetBytes(key)) is { } pair ? Encoding.UTF8.GetString(pair.Value.Span) : null;
@@ -20,8 +20,8 @@ internal static class Texts
     public static async Task<long> LeaseAsync(this ILoomReplica store, string key, TimeSpan timeToLive)
     {
         LeaseGrant lease = await store.Leases.GrantAsync(timeToLive);
-        await store.WriteAsync(key, "here", lease.Id);
-        return lease.Id;
+        await store.WriteAsync(key, "here", lease.Id.Number);
+        return lease.Id.Number;
     }
 
     /// <summary>How many hold the lock of a name, or wait for it.</summary>

@@ -138,7 +138,7 @@ internal sealed class WriteFaultTests
             {
                 using CancellationTokenSource timeout = new(200);
                 await (
-                    (Task)cluster[Standby].PutAsync("lost"u8.ToArray(), default, 0, timeout.Token).AsTask()
+                    (Task)cluster[Standby].PutAsync("lost"u8.ToArray(), default, LeaseId.None, timeout.Token)
                 ).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
                 );

@@ -50,7 +50,7 @@ internal sealed class WriteReportTests
         }
 
         await Task.Run(async () =>
-            await store.CommitAsync(t => t.Get(Bytes("read")).Put(Bytes(new('b', 300)), default))
+            await store.TransactAsync(t => t.AddRead(KeyRange.Single(Bytes("read"))).Put(Bytes(new('b', 300)), default))
         );
         recorder.Dispose();
         await store.PutAsync(Bytes("later"), default);

@@ -345,7 +345,7 @@ internal sealed class Transcript : IDisposable
     private static string Show(KeyValue pair) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Text(pair.Key.Span)} = {Text(pair.Value.Span)} (create {pair.CreateRevision} mod {pair.ModRevision} version {pair.Version}{(pair.Lease != 0 ? $" lease {pair.Lease}" : "")})"
+            $"{Text(pair.Key.Span)} = {Text(pair.Value.Span)} (create {pair.CreateRevision} mod {pair.ModRevision} version {pair.Version}{(pair.Lease != LeaseId.None ? $" lease {pair.Lease.Number}" : "")})"
         );
 
     private static Transaction ReadTransaction(List<string> lines, ref int at, int indent)
@@ -428,7 +428,7 @@ internal sealed class Transcript : IDisposable
     private static PutOperation Put(string[] words) =>
         new(Bytes(words[1]), Bytes(words.Length > 2 && !IsOption(words[2]) ? words[2] : "\"\""))
         {
-            Lease = Option(words, "lease"),
+            Lease = new LeaseId(Option(words, "lease")),
             IncludePrevious = words.Contains("prev"),
             KeepValue = words.Contains("ignore-value"),
             KeepLease = words.Contains("ignore-lease"),

@@ -19,7 +19,8 @@ internal sealed class PublicValueTests
             typeof(ILoomStore).Assembly,
             typeof(JobQueue).Assembly,
             typeof(LoomStore).Assembly,
-            typeof(IRaftNode).Assembly
+            typeof(IRaftNode).Assembly,
+            typeof(MemberId).Assembly
         );
 
     [TestCaseSource(nameof(Types))]
@@ -59,6 +60,7 @@ internal sealed class PublicValueTests
             .. typeof(JobQueue).Assembly.GetExportedTypes(),
             .. typeof(LoomStore).Assembly.GetExportedTypes(),
             .. typeof(IRaftNode).Assembly.GetExportedTypes(),
+            .. typeof(MemberId).Assembly.GetExportedTypes(),
         ];
 
         // These hold no data either: the caller makes further calls on them.

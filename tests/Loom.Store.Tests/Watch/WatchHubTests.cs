@@ -174,7 +174,7 @@ internal sealed class WatchHubTests
         new(
             new WatchEvent(
                 WatchEventKind.Put,
-                new KeyValue("k"u8.ToArray(), new byte[length], new Revision(2), new Revision(2), 1, 0)
+                new KeyValue("k"u8.ToArray(), new byte[length], new Revision(2), new Revision(2), 1, LeaseId.None)
             )
         );
 

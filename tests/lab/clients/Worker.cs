@@ -64,20 +64,20 @@ internal sealed class Worker(ILoomStore store, string node, int process, Random 
         return RecordAsync("write", key, value, value, async _ =>
         {
             PutResult put = await store.PutAsync(new PutOperation(Bytes(key), Bytes(value)));
-            return (put.Revision, true, put.Deduplicated);
+            return (put.Revision, true, put.WasConfirmedByRetry);
         });
     }
 
     private Task SwapAsync(string key, long old)
     {
         long value = history.NextValue();
-        Compare isOld = new(KeyRange.Single(key), CompareTarget.Value, CompareOperator.Equal, Value: Bytes(old));
+        Compare isOld = new(KeyRange.Single(key), CompareTarget.Value, CompareOperator.Equal, value: Bytes(old));
         return RecordAsync("cas", key, new[] { old, value }, value, async line =>
         {
-            TransactionResult swap = await store.CommitAsync(t => t.When(isOld).Put(Bytes(key), Bytes(value)));
+            TransactionResult swap = await store.TransactAsync(t => t.When(isOld).Put(Bytes(key), Bytes(value)));
             line["result"] = swap.Succeeded;
             lastRead[key] = swap.Succeeded ? value : null;
-            return (swap.Revision, swap.Succeeded, swap.Deduplicated);
+            return (swap.Revision, swap.Succeeded, swap.WasConfirmedByRetry);
         });
     }
 

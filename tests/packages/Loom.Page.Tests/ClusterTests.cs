@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
-using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.Playwright;
 using NUnit.Framework;
@@ -33,7 +32,7 @@ internal sealed class ClusterTests : BrowserTest
             await writing;
         }
 
-        await fleet["west1"].Leases.GrantAsync(TimeSpan.FromHours(1), id: 0xabc);
+        await fleet["west1"].Leases.GrantAsync(TimeSpan.FromHours(1), id: new LeaseId(0xabc));
         await fleet.SettleAsync("east1");
         await fleet.StopAsync("south1");
         await Expect(View.Locator("h1")).ToHaveTextAsync("No member in south responds.");
@@ -130,7 +129,7 @@ internal sealed class ClusterTests : BrowserTest
         await ChooseAsync("east1", "replace");
         await TryAsync("east2eaststandbyvoter");
         await ApplyAsync();
-        Assert.That((Find("east1"), Find("east2")!.Role), Is.EqualTo(((Member?)null, MemberRole.Voter)));
+        Assert.That((Find("east1"), Find("east2")!.Role), Is.EqualTo(((LoomMember?)null, MemberRole.Voter)));
     }
 
     [Test]
@@ -154,7 +153,7 @@ internal sealed class ClusterTests : BrowserTest
     {
         while (!enough.IsCancellationRequested)
         {
-            await store.PutAsync(Fleet.Bytes("counter"), Fleet.Bytes("some"), 0, CancellationToken.None);
+            await store.PutAsync(Fleet.Bytes("counter"), Fleet.Bytes("some"), LeaseId.None, CancellationToken.None);
             await Task.Delay(20, CancellationToken.None);
         }
     }

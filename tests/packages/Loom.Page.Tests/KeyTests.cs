@@ -14,7 +14,7 @@ internal sealed class KeyTests : BrowserTest
         await using Fleet fleet = await new Fleet { Prefix = "/under/a/prefix" }.StartAsync("east1");
         string[] names = [.. Enumerable.Range(100, 70).Select(i => $"k{i}")];
         string[] keys = [.. names.Select(name => "a/" + name), "a/sub/1", "a/sub/2", "a0"];
-        await Task.WhenAll(keys.Select(key => fleet["east1"].PutAsync(Bytes(key), Bytes("v")).AsTask()));
+        await Task.WhenAll(keys.Select(key => fleet["east1"].PutAsync(Bytes(key), Bytes("v"))));
 
         await Tab.GotoAsync(fleet.Url("east1") + "/#/keys");
         await Expect(Rows("Keys").Locator("a")).ToHaveTextAsync(["a/", "a0"]);

@@ -85,7 +85,7 @@ internal static class RequestTranslation
 
         return new PutOperation(request.Key.Memory, request.Value.Memory)
         {
-            Lease = request.Lease,
+            Lease = new LeaseId(request.Lease),
             IncludePrevious = request.PrevKv,
             KeepValue = request.IgnoreValue,
             KeepLease = request.IgnoreLease,

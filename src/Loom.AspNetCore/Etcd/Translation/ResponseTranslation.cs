@@ -21,7 +21,7 @@ internal static class ResponseTranslation
 
     public static Wire.PutResponse Put(Wire.PutRequest request, PutResult result, Wire.ResponseHeader header)
     {
-        if (result.Deduplicated && request.PrevKv)
+        if (result.WasConfirmedByRetry && request.PrevKv)
         {
             throw ReadsLost(result.Revision);
         }
@@ -41,7 +41,7 @@ internal static class ResponseTranslation
         Wire.ResponseHeader header
     )
     {
-        if (result.Deduplicated && request.PrevKv)
+        if (result.WasConfirmedByRetry && request.PrevKv)
         {
             throw ReadsLost(result.Revision);
         }
@@ -58,7 +58,7 @@ internal static class ResponseTranslation
     public static Wire.TxnResponse Txn(Wire.TxnRequest request, TransactionResult result, Wire.ResponseHeader? header)
     {
         Wire.TxnResponse response = new() { Header = header, Succeeded = result.Succeeded };
-        if (result.Deduplicated)
+        if (result.WasConfirmedByRetry)
         {
             FillDeduplicated(response, result.Succeeded ? request.Success : request.Failure, result.Revision);
             return response;
@@ -150,6 +150,6 @@ internal static class ResponseTranslation
             CreateRevision = pair.CreateRevision.Number,
             ModRevision = pair.ModRevision.Number,
             Version = pair.Version,
-            Lease = pair.Lease,
+            Lease = pair.Lease.Number,
         };
 }

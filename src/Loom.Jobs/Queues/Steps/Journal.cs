@@ -88,7 +88,8 @@ internal sealed class Journal(HeldJob held)
         }
         else
         {
-            await new CommitLoop(held.Store, Send).RunAsync(commit, default).ConfigureAwait(false);
+            CommitLoop loop = new(held.Store, Send) { PauseBeforeRegrant = PauseBeforeRegrant };
+            await loop.RunAsync(commit, default).ConfigureAwait(false);
         }
 
         if (last is not { Succeeded: true })
@@ -101,6 +102,12 @@ internal sealed class Journal(HeldJob held)
         held.Progressed?.Invoke();
         return true;
     }
+
+    /// <summary>The leases of the step's own puts wait for a full store too, or the finished step would run again.</summary>
+    private TimeSpan? PauseBeforeRegrant(LoomException error) =>
+        JobRunner.CanBeMended(error) && !held.Token.IsCancellationRequested
+            ? IdempotentRetry.AfterRefusal
+            : held.PauseBeforeRetry(error);
 
     /// <summary>A step has done its work by now. So its record waits for a full store, and no token cuts a try short.</summary>
     private async ValueTask<TransactionResult> SendAsync(

@@ -31,14 +31,17 @@ internal sealed class Claimer(WorkerParts worker)
             TransactionResult result = await worker
                 .Store.TransactAsync(Claims(taken, begun, self.Lease.Id, now), null, CancellationToken.None)
                 .ConfigureAwait(false);
-            if (result is { Succeeded: false, Results: [var own] } && JobReads.PairOf(own)?.Lease != self.Lease.Id)
+            if (
+                result is { Succeeded: false, Results: [var own] }
+                && JobReads.PairOf(own)?.Lease.Number != self.Lease.Id
+            )
             {
                 await self.Lease.LoseAsync("its key has gone").ConfigureAwait(false);
             }
 
             results =
                 !result.Succeeded ? []
-                : !result.Deduplicated ? result.Results
+                : !result.WasConfirmedByRetry ? result.Results
                 : await Task.WhenAll(taken.Jobs.Select(one => FindAsync(one.Job.Id, result))).ConfigureAwait(false);
             for (int i = 0; i < Math.Min(begun.Count, results.Count); i++)
             {

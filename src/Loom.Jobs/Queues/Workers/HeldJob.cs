@@ -201,14 +201,14 @@ internal sealed class HeldJob : IAsyncDisposable
             ? new(guards, writes, []) { History = lease.History }
             : new([.. guards, .. own.Compares], [.. own.Success, .. writes], otherwise) { History = lease.History };
         ValueTask<TransactionResult> TryAsync() =>
-            isShared ? new(Worker.Shared.RunAsync(whole).WaitAsync(token)) : Store.TransactAsync(whole, null, token);
+            new(isShared ? Worker.Shared.RunAsync(whole).WaitAsync(token) : Store.TransactAsync(whole, null, token));
         try
         {
             (TransactionResult result, bool inDoubt) = await IdempotentRetry
                 .RunAsync(TryAsync, lease, token)
                 .ConfigureAwait(false);
             bool guardsHeld = result.Succeeded || result.Results is [TransactionResult { Succeeded: true }];
-            return guardsHeld ? (result, inDoubt) : (null, inDoubt || result.Deduplicated);
+            return guardsHeld ? (result, inDoubt) : (null, inDoubt || result.WasConfirmedByRetry);
         }
         catch (LoomException refusal)
             when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied }
@@ -219,6 +219,10 @@ internal sealed class HeldJob : IAsyncDisposable
             throw FenceErrors.OtherHistory(Fence, lease.History.Reason!);
         }
     }
+
+    /// <summary>The pause before a call that is safe to repeat is retried, or null if the error lasts or the claim is lost.</summary>
+    public TimeSpan? PauseBeforeRetry(LoomException error) =>
+        error.MayRetryIfIdempotent && lease.Lives ? IdempotentRetry.Pause : null;
 
     /// <summary>Ends the claim, together with the caller's transaction. If a read of the caller has changed, the claim stands.</summary>
     public async ValueTask<TransactionResult> EndAsync(RunEnd end, Transaction own, CancellationToken token)
@@ -289,13 +293,13 @@ internal sealed class HeldJob : IAsyncDisposable
         {
             (StoredJob known, DateTimeOffset now) = (stored, Store.Time.GetUtcNow());
             JobRecord next = Next(known, end, now);
-            long keeper = 0;
+            LeaseId keeper = LeaseId.None;
             try
             {
                 keeper = next is { State: JobState.Done, ExpiresAt: null }
                     ? await KeeperAsync(token).ConfigureAwait(false)
-                    : 0;
-                List<Operation> writes = JobWrites.Move(Keys, Id, known, next, now, keeper);
+                    : LeaseId.None;
+                List<Operation> writes = JobWrites.Move(Keys, Id, known, next, now, keeper.Number);
 
                 // The fence shows a replica that this is a worker's write, whose enqueues may use the reserve (J5).
                 Compare[] guards = own.Success.Count == 0 ? [known.Unchanged] : [Stands, known.Unchanged];
@@ -309,7 +313,7 @@ internal sealed class HeldJob : IAsyncDisposable
             }
             catch (LoomException refusal)
                 when (refusal.Code == LoomErrorCode.LeaseNotFound
-                    && keeper != 0
+                    && keeper != LeaseId.None
                     && ++lostKeepers < SharedLeases.MaxTries
                 )
             {
@@ -319,10 +323,10 @@ internal sealed class HeldJob : IAsyncDisposable
     }
 
     /// <summary>The lease for a job that is done. Its grant is repeated, as the completion itself is.</summary>
-    private ValueTask<long> KeeperAsync(CancellationToken token) =>
+    private ValueTask<LeaseId> KeeperAsync(CancellationToken token) =>
         Retries.RunAsync(
             () => SharedLeases.TakeAsync(Store, Keys.Done.Text(""), Worker.Options.DoneRetention, token),
-            (error, _) => error.MayRetryIfIdempotent && lease.Lives ? IdempotentRetry.Pause : null,
+            (error, _) => PauseBeforeRetry(error),
             token
         );
 
@@ -370,7 +374,7 @@ internal sealed class HeldJob : IAsyncDisposable
             {
                 Revision = new(job.ModRevision),
                 Succeeded = true,
-                Deduplicated = true,
+                WasConfirmedByRetry = true,
             };
         }
 

@@ -121,7 +121,7 @@ internal sealed class JobLook(WorkerParts worker)
         Transaction change = new(conditions, writes, []);
         TransactionResult result = await worker.Shared.RunAsync(change).WaitAsync(stop).ConfigureAwait(false);
         if (
-            (result.Succeeded || result.Deduplicated)
+            (result.Succeeded || result.WasConfirmedByRetry)
             && job is { Record.IsOpen: true }
             && (runs || next!.State == JobState.Dead)
         )
@@ -160,7 +160,7 @@ internal sealed class JobLook(WorkerParts worker)
                     ? running.GivenBack()
                     : (counts ? running : running.GivenBack()).Orphaned(
                         [.. suspects, $"{record.WorkerId:x}"],
-                        worker.Options.TakeoverDelay,
+                        worker.Options.RepeatedCrashDelay,
                         now
                     );
             return JobWrites.Move(keys, job.Id, job, worker.Kept(free, now), now);

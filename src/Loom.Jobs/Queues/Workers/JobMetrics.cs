@@ -48,7 +48,7 @@ internal sealed class JobMetrics(Meter meter)
     /// <summary>Null: the store measures nothing.</summary>
     public static JobMetrics? Of(ILoomStore store)
     {
-        if (store.Leases is not IStorePart { Meter: { } meter })
+        if (store.Meter is not { } meter)
         {
             return null;
         }

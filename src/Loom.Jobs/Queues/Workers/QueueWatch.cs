@@ -46,7 +46,7 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
     {
         try
         {
-            (StoreHistory history, JobKeys keys) = (store.History(), queue.Keys);
+            (StoreHistory history, JobKeys keys) = (store.History, queue.Keys);
             KeyRange[] aroundTimers =
             [
                 keys.Live.All with

@@ -103,7 +103,7 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
             };
             byte[] value = JsonSerializer.SerializeToUtf8Bytes(self, JobJson.Default.JobWorkerInfo);
             await store
-                .PutAsync(new PutOperation(keys.WorkerKey(WorkerId), value) { Lease = lease.Id }, token)
+                .PutAsync(new PutOperation(keys.WorkerKey(WorkerId), value) { Lease = new LeaseId(lease.Id) }, token)
                 .ConfigureAwait(false);
             return new Registration(lease, self.Name, info.Epoch);
         }

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Loom.Client.Calls;
 using Loom.Client.Connections;
@@ -74,7 +73,7 @@ internal sealed class CommandClient : IAsyncDisposable
 
     /// <summary>Runs reads of the store. A member may reach no good copy of a record, so each endpoint is asked then.</summary>
     /// <exception cref="CommandException">One has failed.</exception>
-    public async Task<T> ReadAsync<T>(Func<LoomClient, ValueTask<T>> reads)
+    public async Task<T> ReadAsync<T>(Func<LoomClient, Task<T>> reads)
     {
         try
         {
@@ -101,30 +100,21 @@ internal sealed class CommandClient : IAsyncDisposable
 
     /// <summary>Runs a change of the store.</summary>
     /// <exception cref="CommandException">It has failed. The message says whether it was applied.</exception>
-    public Task<T> WriteAsync<T>(Func<LoomClient, ValueTask<T>> change) => RunAsync(change, write: true);
-
-    /// <inheritdoc cref="ReadAsync{T}(Func{LoomClient, ValueTask{T}})"/>
-    [OverloadResolutionPriority(1)]
-    public Task<T> ReadAsync<T>(Func<LoomClient, Task<T>> reads) => ReadAsync(store => new ValueTask<T>(reads(store)));
-
-    /// <inheritdoc cref="WriteAsync{T}(Func{LoomClient, ValueTask{T}})"/>
-    [OverloadResolutionPriority(1)]
-    public Task<T> WriteAsync<T>(Func<LoomClient, Task<T>> change) =>
-        RunAsync(store => new ValueTask<T>(change(store)), write: true);
+    public Task<T> WriteAsync<T>(Func<LoomClient, Task<T>> change) => RunAsync(change, write: true);
 
     /// <summary>Any RPC that is safe to repeat.</summary>
     public Task<T> ReadAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc, TimeSpan? timeout = null) =>
-        RunAsync(_ => CallAsync(CallKind.Read, rpc, timeout), write: false);
+        RunAsync(_ => CallAsync(CallKind.Read, rpc, timeout).AsTask(), write: false);
 
     /// <summary>Any RPC that must not be applied twice.</summary>
     public Task<T> WriteAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc, bool isDryRun = false) =>
-        isDryRun ? ReadAsync(rpc) : RunAsync(_ => CallAsync(CallKind.PlainWrite, rpc, null), write: true);
+        isDryRun ? ReadAsync(rpc) : RunAsync(_ => CallAsync(CallKind.PlainWrite, rpc, null).AsTask(), write: true);
 
     public Task<RangeResult> RangeAsync(RangeQuery query, ReadConsistency? consistency = null) =>
-        ReadAsync(store => store.RangeAsync(query, consistency ?? ReadConsistency.Linearizable, interrupted));
+        ReadAsync(store => store.RangeAsync(query, consistency ?? ReadConsistency.Linearizable, interrupted).AsTask());
 
     /// <summary>Returns the current revision, once the server has every write that was acknowledged until now.</summary>
-    public Task<Revision> ReadBarrierAsync() => ReadAsync(store => store.ReadBarrierAsync(interrupted));
+    public Task<Revision> ReadBarrierAsync() => ReadAsync(store => store.ReadBarrierAsync(interrupted).AsTask());
 
     /// <summary>Begins a stream at the server of the last call.</summary>
     public Task<ResponseStream<T>> StreamAsync<T>(Func<CallInvoker, CallOptions, AsyncServerStreamingCall<T>> rpc)
@@ -168,7 +158,7 @@ internal sealed class CommandClient : IAsyncDisposable
 
     public ValueTask DisposeAsync() => core.DisposeAsync();
 
-    private async Task<T> RunAsync<T>(Func<LoomClient, ValueTask<T>> work, bool write)
+    private async Task<T> RunAsync<T>(Func<LoomClient, Task<T>> work, bool write)
     {
         await ConnectAsync(interrupted);
         try

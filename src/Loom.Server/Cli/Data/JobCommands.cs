@@ -41,7 +41,7 @@ internal static partial class JobCommands
             Change(
                 common,
                 new("skip-undo", "Count a failed undo as done by hand, and go on with the earlier ones"),
-                (queue, id, token) => queue.SkipUndoAsync(id, token),
+                (queue, id, token) => queue.SkipFailedUndoAsync(id, token),
                 "name a job whose undo has failed; for a child, name the topmost job"
             ),
             Change(
@@ -272,7 +272,7 @@ internal static partial class JobCommands
     {
         return writes ? session.Client.WriteAsync(OnStoreAsync) : session.Client.ReadAsync(OnStoreAsync);
 
-        async ValueTask<int> OnStoreAsync(LoomClient store)
+        async Task<int> OnStoreAsync(LoomClient store)
         {
             await action(Queue(store, queue));
             return ExitCode.Ok;

@@ -47,7 +47,7 @@ internal sealed record JobOutput(
             job.OrderKey,
             job.ConcurrencyKey,
             job.ParentId,
-            job.WaitsFor,
+            job.WaitDescription,
             JobTable.Text(job.Deadline),
             job.EndsAs is { } end ? JobTable.Text(end) : null,
             job.IsUndone,

@@ -66,7 +66,7 @@ internal static class JobTable
             ("state", Text(info.State)),
             ("kind", Printable(info.Kind)),
             ("undo", Undo(info)),
-            ("waits for", Printable(info.WaitsFor)),
+            ("waits for", Printable(info.WaitDescription)),
             ("parent", Printable(info.ParentId)),
             ("order key", Printable(info.OrderKey)),
             ("concurrency", Printable(info.ConcurrencyKey)),
@@ -121,7 +121,7 @@ internal static class JobTable
             Printable(job.Worker),
             Printable(error.Length > ErrorColumn ? error[..ErrorColumn] + "…" : error),
             Printable(job.Kind),
-            Printable(job.WaitsFor),
+            Printable(job.WaitDescription),
         ];
     }
 

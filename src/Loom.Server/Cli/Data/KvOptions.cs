@@ -115,7 +115,7 @@ internal static class KvOptions
                 : input();
             return new PutOperation(Encoding.UTF8.GetBytes(parsed.GetValue(key)!), bytes)
             {
-                Lease = LeaseText.Parse(parsed.GetValue(lease)),
+                Lease = new LeaseId(LeaseText.Parse(parsed.GetValue(lease))),
                 IncludePrevious = parsed.GetValue(previous),
                 KeepValue = parsed.GetValue(ignoreValue),
                 KeepLease = parsed.GetValue(ignoreLease),

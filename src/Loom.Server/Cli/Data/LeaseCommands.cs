@@ -37,20 +37,20 @@ internal static class LeaseCommands
         {
             TimeSpan asked = TimeSpan.FromSeconds(OptionValues.Seconds("the time to live", parsed.GetValue(time)!));
             LeaseGrant lease = await session.Client.WriteAsync(store =>
-                store.Leases.GrantAsync(asked, 0, session.CancellationToken)
+                store.Leases.GrantAsync(asked, LeaseId.None, session.CancellationToken)
             );
-            string id = LeaseText.Of(lease.Id);
+            string id = lease.Id.ToString();
             session.Data.LineOrJson(id, new LeaseOutput(id, Seconds(lease.TimeToLive)));
             return ExitCode.Ok;
         });
     }
 
-    private static async Task RevokeAsync(ParseResult parsed, CommandSession session, long id)
+    private static async Task RevokeAsync(ParseResult parsed, CommandSession session, LeaseId id)
     {
         long revision = (
             await session.Client.WriteAsync(store => store.Leases.RevokeAsync(id, session.CancellationToken))
         ).Number;
-        session.Data.LineOrJson($"OK\t{revision}", new RevokeOutput(LeaseText.Of(id), revision));
+        session.Data.LineOrJson($"OK\t{revision}", new RevokeOutput(id.ToString(), revision));
     }
 
     private static Command List(CommandLineOptions common)
@@ -61,16 +61,16 @@ internal static class LeaseCommands
         {
             int most = (int)Math.Min(OptionValues.Positive(parsed, limit) ?? 1000, int.MaxValue);
             LeaseList all = await session.Client.ReadAsync(store => store.Leases.ListAsync(session.CancellationToken));
-            List<LeaseState> leases = await AskAllAsync(all.Ids.Order().Take(most), id =>
+            List<LeaseState> leases = await AskAllAsync(all.Ids.OrderBy(id => id.Number).Take(most), id =>
                     AskAsync(session, id, keys: false)
                 )
                 .ToListAsync();
             session.Data.Records(
                 leases,
-                lease => new LeaseOutput(LeaseText.Of(lease.Id), Seconds(lease.Remaining), Seconds(lease.TimeToLive)),
+                lease => new LeaseOutput(lease.Id.ToString(), Seconds(lease.Remaining), Seconds(lease.TimeToLive)),
                 "leases",
                 ["ID", "SECONDS LEFT", "GRANTED"],
-                lease => [LeaseText.Of(lease.Id), Number(Seconds(lease.Remaining)), Number(Seconds(lease.TimeToLive))]
+                lease => [lease.Id.ToString(), Number(Seconds(lease.Remaining)), Number(Seconds(lease.TimeToLive))]
             );
             if (all.Ids.Count > most)
             {
@@ -81,7 +81,7 @@ internal static class LeaseCommands
         });
     }
 
-    private static async Task ShowAsync(ParseResult parsed, CommandSession session, long id)
+    private static async Task ShowAsync(ParseResult parsed, CommandSession session, LeaseId id)
     {
         LeaseState lease = await AskAsync(session, id, keys: true);
         if (!lease.Exists)
@@ -91,9 +91,9 @@ internal static class LeaseCommands
 
         (long left, long granted) = (Seconds(lease.Remaining), Seconds(lease.TimeToLive));
         session.Data.Facts(
-            new LeaseOutput(LeaseText.Of(id), left, granted, lease.Keys.Select(key => KeyOutput.Of(key))),
+            new LeaseOutput(id.ToString(), left, granted, lease.Keys.Select(key => KeyOutput.Of(key))),
             [
-                ("id", LeaseText.Of(id)),
+                ("id", id.ToString()),
                 ("ttl", Number(left)),
                 ("granted", Number(granted)),
                 .. lease.Keys.Select(key => ("key", DataWriter.Printable(key))),
@@ -114,7 +114,7 @@ internal static class LeaseCommands
             while (true)
             {
                 long seconds = lease.Exists ? Seconds(lease.TimeToLive) : throw NotFound(id);
-                session.Data.LineOrJson($"{LeaseText.Of(id)}\t{seconds}", new LeaseOutput(LeaseText.Of(id), seconds));
+                session.Data.LineOrJson($"{id.ToString()}\t{seconds}", new LeaseOutput(id.ToString(), seconds));
                 await session.Context.Output.FlushAsync(CancellationToken.None);
                 if (parsed.GetValue(once))
                 {
@@ -148,25 +148,25 @@ internal static class LeaseCommands
     private static Command WithId(
         CommandLineOptions common,
         Command command,
-        Func<ParseResult, CommandSession, long, Task> action
+        Func<ParseResult, CommandSession, LeaseId, Task> action
     )
     {
         Argument<string> id = new("id") { Description = "the lease, in hexadecimal" };
         command.Arguments.Add(id);
         return common.SetAction(command, async (parsed, session) =>
         {
-            await action(parsed, session, LeaseText.Parse(parsed.GetValue(id)));
+            await action(parsed, session, new LeaseId(LeaseText.Parse(parsed.GetValue(id))));
             return ExitCode.Ok;
         });
     }
 
     /// <summary>Asks for some at a time, and leaves out those that have ended meanwhile.</summary>
     public static async IAsyncEnumerable<LeaseState> AskAllAsync(
-        IEnumerable<long> ids,
-        Func<long, Task<LeaseState>> ask
+        IEnumerable<LeaseId> ids,
+        Func<LeaseId, Task<LeaseState>> ask
     )
     {
-        foreach (long[] some in ids.Chunk(CallsAtOnce))
+        foreach (LeaseId[] some in ids.Chunk(CallsAtOnce))
         {
             foreach (LeaseState lease in (await Task.WhenAll(some.Select(ask))).Where(lease => lease.Exists))
             {
@@ -175,13 +175,13 @@ internal static class LeaseCommands
         }
     }
 
-    public static Task<LeaseState> AskAsync(CommandSession session, long id, bool keys) =>
+    public static Task<LeaseState> AskAsync(CommandSession session, LeaseId id, bool keys) =>
         session.Client.ReadAsync(store => store.Leases.GetAsync(id, keys, session.CancellationToken));
 
-    private static CommandException NotFound(long id) =>
+    private static CommandException NotFound(LeaseId id) =>
         new(
             ExitCode.NotFound,
-            $"the lease {LeaseText.Of(id)} does not exist: it has ended, or was never granted",
+            $"the lease {id.ToString()} does not exist: it has ended, or was never granted",
             "grant a new one with: loom lease grant SECONDS",
             "LOOM1014"
         );

@@ -14,7 +14,7 @@ internal sealed record LockOutput(string Key, long Revision, string Lease) : IJs
         new(
             Encoding.UTF8.GetString(handle.FencingToken.Key.Span),
             handle.FencingToken.Revision.Number,
-            LeaseText.Of(handle.Lease)
+            LeaseText.Of(handle.Lease.Number)
         );
 }
 

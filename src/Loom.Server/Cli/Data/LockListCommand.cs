@@ -23,7 +23,9 @@ internal static class LockListCommand
             {
                 Claim holder = queue.MinBy(claim => claim.Revision)!;
                 long seconds = (long)holder.Lease.Remaining.TotalSeconds;
-                locks.Add(new(queue.Key, LeaseText.Of(holder.Lease.Id), holder.Revision, seconds, queue.Count() - 1));
+                locks.Add(
+                    new(queue.Key, LeaseText.Of(holder.Lease.Id.Number), holder.Revision, seconds, queue.Count() - 1)
+                );
             }
 
             session.Data.Records(
@@ -51,7 +53,7 @@ internal static class LockListCommand
             )
         )
         {
-            ReadOnlyMemory<byte> suffix = LockQueue.SuffixOf(lease.Id);
+            ReadOnlyMemory<byte> suffix = LockQueue.SuffixOf(lease.Id.Number);
             foreach (ReadOnlyMemory<byte> key in lease.Keys.Where(key => key.Span.EndsWith(suffix.Span)))
             {
                 // It may have been released meanwhile.

@@ -84,7 +84,7 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
                 new(pair.CreateRevision),
                 new(pair.ModRevision),
                 pair.Version,
-                pair.Lease
+                new LeaseId(pair.Lease)
             ),
             isDelete
         );

@@ -21,7 +21,7 @@ internal sealed record PairOutput(
             pair.CreateRevision.Number,
             pair.ModRevision.Number,
             pair.Version,
-            pair.Lease
+            pair.Lease.Number
         );
 
     public static PairOutput? OrNull(KeyValue? pair, bool keysOnly = false) => pair is null ? null : Of(pair, keysOnly);

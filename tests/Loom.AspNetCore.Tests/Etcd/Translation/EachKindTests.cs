@@ -55,7 +55,7 @@ internal sealed class EachKindTests
     [Test]
     public void Events_and_alarms_leave()
     {
-        KeyValue pair = new("a"u8.ToArray(), default, new Revision(1), new Revision(1), 1, 0);
+        KeyValue pair = new("a"u8.ToArray(), default, new Revision(1), new Revision(1), 1, LeaseId.None);
         WatchEvent[] events = [.. Enum.GetValues<WatchEventKind>().Select(kind => new WatchEvent(kind, pair))];
         Wire.WatchResponse response = new();
         WatchTranslation.Fill(response, events, 0, events.Length);

@@ -2,7 +2,6 @@ using System.Reflection;
 using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.CodeAnalysis;
-using Microsoft.CodeAnalysis.CSharp;
 using NUnit.Framework;
 
 namespace Loom.Packages.Tests.Api;
@@ -19,14 +18,6 @@ internal sealed class EngineBoundaryTests
         | BindingFlags.DeclaredOnly;
 
     private static readonly Assembly Engine = typeof(RaftNode).Assembly;
-
-    private static readonly MetadataReference[] References =
-    [
-        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
-            .Split(Path.PathSeparator)
-            .Where(path => !path.EndsWith(".Tests.dll", StringComparison.Ordinal))
-            .Select(path => MetadataReference.CreateFromFile(path)),
-    ];
 
     /// <summary>Each project that lists its public API is a package, so a new one is checked without a change here.</summary>
     private static IEnumerable<string> OtherPackages =>
@@ -64,16 +55,16 @@ internal sealed class EngineBoundaryTests
     public void The_engine_compiles_only_after_an_application_has_opted_in(string line)
     {
         Assert.That(
-            Compile(line).Select(one => (one.Id, one.Severity)).Distinct(),
+            Application.Compile(line).Select(one => (one.Id, one.Severity)).Distinct(),
             Is.EqualTo([("LOOMRAFT001", DiagnosticSeverity.Error)])
         );
-        Assert.That(Compile("#pragma warning disable LOOMRAFT001\n" + line), Is.Empty);
+        Assert.That(Application.Compile("#pragma warning disable LOOMRAFT001\n" + line), Is.Empty);
     }
 
     [Test]
     public void An_application_opens_a_cluster_with_one_using_and_no_diagnostic() =>
         Assert.That(
-            Compile(
+            Application.Compile(
                 """
                 using Loom;
 
@@ -92,6 +83,8 @@ internal sealed class EngineBoundaryTests
         );
 
     /// <summary>The compiler demands every abstract member, and lets no other assembly implement an internal one.</summary>
+    [TestCase(typeof(ILoomStore))]
+    [TestCase(typeof(ILoomKeys))]
     [TestCase(typeof(ILoomCluster))]
     [TestCase(typeof(ILoomMaintenance))]
     [TestCase(typeof(ILoomDiagnostics))]
@@ -101,14 +94,6 @@ internal sealed class EngineBoundaryTests
             contract.GetMethods(Declared).Where(method => method is { IsAbstract: true, IsAssembly: true }),
             Is.Not.Empty
         );
-
-    private static Diagnostic[] Compile(string program) =>
-        [
-            .. CSharpCompilation
-                .Create("Application", [CSharpSyntaxTree.ParseText(program)], References)
-                .GetDiagnostics()
-                .Where(one => one.Severity >= DiagnosticSeverity.Warning),
-        ];
 
     /// <summary>Properties and events are found by their accessors.</summary>
     private static IEnumerable<string> Leaks(Type type)

@@ -54,7 +54,11 @@ internal sealed class DistributedCacheTests
         Cache.SetString(key, value);
 
         Assert.That(Cache.GetString(key), Is.EqualTo(value));
-        Assert.That(Store.Get(Encoding.UTF8.GetBytes("cache/" + key))!.Lease, Is.Zero, "it has no lifetime");
+        Assert.That(
+            Store.Get(Encoding.UTF8.GetBytes("cache/" + key))!.Lease,
+            Is.EqualTo(LeaseId.None),
+            "it has no lifetime"
+        );
         Cache.Remove(key);
         Assert.That(Cache.Get(key), Is.Null);
     }
@@ -103,14 +107,14 @@ internal sealed class DistributedCacheTests
         await Cache.SetStringAsync("longer", "old", For(Hour));
         await Cache.SetStringAsync("shorter", "old", options: new() { SlidingExpiration = 9 * Hour });
         await Cache.SetStringAsync("endless", "old", For(Hour));
-        long first = Store.Get("cache/longer"u8.ToArray())!.Lease;
+        long first = (Store.Get("cache/longer"u8.ToArray())!.Lease).Number;
         await Cache.SetStringAsync("longer", "new", For(9 * Hour));
         await Cache.SetStringAsync("shorter", "new", For(Hour));
         await Cache.SetStringAsync("endless", "new");
 
         clock.Advance(2 * Hour);
         Assert.That(Cache.Get("shorter"), Is.Null);
-        await Store.Leases.RevokeAsync(first);
+        await Store.Leases.RevokeAsync(new LeaseId(first));
 
         Assert.That((Cache.GetString("longer"), Cache.GetString("endless")), Is.EqualTo(("new", "new")));
     }

@@ -1,6 +1,6 @@
-using System.Reflection;
 using System.Text;
 using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -132,10 +132,9 @@ internal sealed class ReminderTableTests
         ReminderEntry[] all = await AddAsync(
             Enumerable.Range(0, 1100).Select(i => Reminder(GrainWith((uint)i), "wake"))
         );
-        ILoomStore observed = DispatchProxy.Create<ILoomStore, ObservedStore>();
+        ObservedStore observed = new((ILoomReplica)Store);
         int pages = 0;
-        ((ObservedStore)observed).Inner = Store;
-        ((ObservedStore)observed).BeforePage = async () =>
+        observed.BeforePage = async () =>
         {
             if (++pages == 2)
             {
@@ -239,25 +238,18 @@ internal sealed class ReminderTableTests
     }
 
     /// <summary>Passes each call on to a real store, and lets the test act before each page.</summary>
-    internal class ObservedStore : DispatchProxy
+    private sealed class ObservedStore(ILoomReplica inner) : ForwardingStore(inner)
     {
-        public ILoomStore Inner { get; set; } = null!;
-
         public Func<Task> BeforePage { get; set; } = null!;
 
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
-            args is [RangeQuery query, ReadConsistency consistency, CancellationToken token]
-                ? new ValueTask<RangeResult>(PageAsync(query, consistency, token))
-                : targetMethod!.Invoke(Inner, args);
-
-        private async Task<RangeResult> PageAsync(
+        public override async ValueTask<RangeResult> RangeAsync(
             RangeQuery query,
             ReadConsistency consistency,
-            CancellationToken token
+            CancellationToken cancellationToken = default
         )
         {
             await BeforePage();
-            return await Inner.RangeAsync(query, consistency, token);
+            return await base.RangeAsync(query, consistency, cancellationToken);
         }
     }
 }

@@ -25,12 +25,12 @@ internal sealed class Sample : IAsyncDisposable
             // The lease with the greater id comes first, and holds the lock.
             foreach (long id in (long[])[lease + 2, lease + 1])
             {
-                await store.Leases.GrantAsync(Long, id);
+                await store.Leases.GrantAsync(Long, new LeaseId(id));
                 await new LockQueue(store, Bytes(folder + "lock")).EnterAsync(id, Bytes($"holder {id:x}"));
             }
         }
 
-        await store.PutAsync(Bytes("secret/beside"), default, lease: 0xa1);
+        await store.PutAsync(Bytes("secret/beside"), default, lease: new LeaseId(0xa1));
         JobQueue mail = new(store, "mail");
         await mail.EnqueueAsync("", new() { Id = "now", Kind = "Send" });
         await mail.EnqueueAsync(
@@ -61,7 +61,7 @@ internal sealed class Sample : IAsyncDisposable
                 }
             );
             await RunningWorker.UntilAsync(provision, id, job =>
-                job is { State: JobState.Dead } or { WaitsFor: "signal 'approve'" }
+                job is { State: JobState.Dead } or { WaitDescription: "signal 'approve'" }
             );
         }
 

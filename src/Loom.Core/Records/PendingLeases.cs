@@ -1,0 +1,72 @@
+using Loom.Store.Locks;
+using Loom.Store.Model;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// The leases for the puts with a time to live in one run of a transaction's function. Getting a lease may be a write of
+/// its own, which <c>t.Put</c> cannot wait for. So such a put carries a placeholder, and the commit replaces it with a
+/// shared lease just before it is sent. The time to live therefore counts from the commit.
+/// </summary>
+internal sealed class PendingLeases
+{
+    private readonly Dictionary<LeaseId, (string Map, TimeSpan TimeToLive)> wanted = [];
+    private readonly Dictionary<LeaseId, LeaseId> taken = [];
+
+    /// <summary>Returns the placeholder for one put. It is negative, and Loom grants only positive ids.</summary>
+    /// <param name="map">The name of the record's map, or the empty name for a plain key.</param>
+    /// <param name="timeToLive">What the caller has asked for.</param>
+    public LeaseId Add(string map, TimeSpan timeToLive)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        LeaseId placeholder = new(-LeaseIds.Draw());
+        wanted.Add(placeholder, (map, timeToLive));
+        return placeholder;
+    }
+
+    /// <summary>Gets the leases, and returns the same transaction with them in place of the placeholders.</summary>
+    public async ValueTask<Transaction> AttachAsync(
+        ILoomStore store,
+        Transaction transaction,
+        Func<LoomException, TimeSpan?>? pauseAfter,
+        CancellationToken ct
+    )
+    {
+        foreach ((LeaseId placeholder, (string map, TimeSpan timeToLive)) in wanted)
+        {
+            taken[placeholder] = await Retries
+                .RunAsync(
+                    () => SharedLeases.TakeAsync(store, map, timeToLive, ct),
+                    (error, _) => pauseAfter?.Invoke(error),
+                    ct
+                )
+                .ConfigureAwait(false);
+        }
+
+        return Replace(transaction);
+    }
+
+    /// <summary>One of the leases was revoked or has ended, so the next run must get new ones.</summary>
+    public void Forget(ILoomStore store)
+    {
+        foreach (LeaseId lease in taken.Values)
+        {
+            SharedLeases.Forget(store, lease);
+        }
+    }
+
+    private Transaction Replace(Transaction transaction) =>
+        transaction with
+        {
+            Success = [.. transaction.Success.Select(Replace)],
+        };
+
+    private Operation Replace(Operation operation) =>
+        operation switch
+        {
+            PutOperation put => taken.TryGetValue(put.Lease, out LeaseId lease) ? put with { Lease = lease } : put,
+            NestedOperation nested => new NestedOperation(Replace(nested.Transaction)),
+            DeleteOperation or RangeOperation or ConflictOperation => operation,
+            _ => throw new ArgumentException($"unknown operation {operation.GetType().Name}", nameof(operation)),
+        };
+}
