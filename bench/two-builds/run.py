@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""Compares the puts and gets of the library in two checkouts: run.py BEFORE AFTER [PAIRS]
+
+A difference of 2 % is smaller than this kind of machine drifts in a second. So both builds run at the same time, and
+take turns of 100 ms. Each ratio is the median over all turns of several pairs of processes.
+"""
+import pathlib
+import statistics
+import subprocess
+import sys
+import tempfile
+
+WARM_TURNS = 8
+TURNS = 10
+PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
+  <PropertyGroup>
+    <OutputType>Exe</OutputType>
+    <TargetFramework>net10.0</TargetFramework>
+    <ImplicitUsings>enable</ImplicitUsings>
+    <Nullable>enable</Nullable>
+  </PropertyGroup>
+  <ItemGroup>
+    <Compile Include="{source}" />
+    <ProjectReference Include="{checkout}/src/Loom.Store/Loom.Store.csproj" />
+    <Using Include="Loom" />
+    <Using Include="Loom.Store" />
+  </ItemGroup>
+</Project>"""
+
+
+def build(checkout, folder):
+    folder.mkdir()
+    source = pathlib.Path(__file__).resolve().with_name("Program.cs")
+    (folder / "side.csproj").write_text(PROJECT.format(source=source, checkout=pathlib.Path(checkout).resolve()))
+    subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
+    return folder / "bin/Release/net10.0/side.dll"
+
+
+def turn(side, kind):
+    """Returns the calls a second, and the bytes that the whole process has allocated for each."""
+    print(kind, file=side.stdin, flush=True)
+    return [float(number) for number in side.stdout.readline().split()]
+
+
+def run_pair(programs, samples):
+    with tempfile.TemporaryDirectory() as data:
+        sides = [
+            subprocess.Popen(["dotnet", program, f"{data}/{i}"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            for i, program in enumerate(programs)
+        ]
+        kinds = [side.stdout.readline().strip().split(",") for side in sides][0]
+        for kind in kinds:
+            for number in range(WARM_TURNS + TURNS):
+                order = [0, 1] if number % 2 else [1, 0]
+                results = {i: turn(sides[i], kind) for i in order}
+                if number >= WARM_TURNS:
+                    samples.setdefault(kind, []).append((results[0], results[1]))
+        for side in sides:
+            side.communicate()
+
+
+def main():
+    samples = {}
+    with tempfile.TemporaryDirectory() as folder:
+        programs = [build(checkout, pathlib.Path(folder) / str(i)) for i, checkout in enumerate(sys.argv[1:3])]
+        for _ in range(int(sys.argv[3]) if len(sys.argv) > 3 else 6):
+            run_pair(programs, samples)
+
+    print("| call | calls a second, after | rate against before | quartiles | bytes before | bytes after |")
+    print("|---|---|---|---|---|---|")
+    for kind, pairs in samples.items():
+        low, median, high = statistics.quantiles([after[0] / before[0] for before, after in pairs])
+        rate = statistics.median(after[0] for _, after in pairs)
+        before, after = (statistics.median(pair[i][1] for pair in pairs) for i in (0, 1))
+        print(f"| {kind} | {rate:,.0f} | {median:.2f} | {low:.2f} to {high:.2f} | {before:,.0f} | {after:,.0f} |")
+
+
+main()
