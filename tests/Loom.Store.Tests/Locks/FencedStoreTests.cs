@@ -156,7 +156,7 @@ internal sealed class FencedStoreTests
         Assert.That((await fenced.DeleteAsync(KeyRange.Single(B))).WasConfirmedByRetry, Is.True);
         Assert.That(
             await fenced.TransactAsync(reads),
-            Has.Property("Succeeded").EqualTo(false).And.Property("Deduplicated").EqualTo(true)
+            Has.Property("Succeeded").EqualTo(false).And.Property("WasConfirmedByRetry").EqualTo(true)
         );
         Assert.That((await fenced.TransactAsync(writes)).Succeeded, Is.False);
         Assert.That(store.Get(B)!.Value.ToArray(), Is.EqualTo(A));

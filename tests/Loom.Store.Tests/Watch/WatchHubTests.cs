@@ -67,7 +67,7 @@ internal sealed class WatchHubTests
         Assert.That(machine.Watches.Dispatch(1), Is.True);
         Assert.That(
             new WatcherReader(machine.Watches).Read(watcher).Batch,
-            Has.Property("IsHistory").False.And.Property("Events").Count.EqualTo(1)
+            Has.Property("IsCatchingUp").False.And.Property("Events").Count.EqualTo(1)
         );
     }
 
