@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using static Loom.Samples.Launcher;
+using Loom;
+using static LoomSamples.Launcher;
 
-namespace Loom.Samples;
+namespace LoomSamples;
 
 /// <summary>The story of version 2 (DeploymentTests). Users order clusters during each restart, and during a kill.</summary>
 internal static class Story
@@ -19,7 +20,9 @@ internal static class Story
         );
         app.MapGet("/versions", async (ILoomStore store) =>
             (await store.RangeAsync(new RangeQuery(KeyRange.All), ReadConsistency.Linearizable))
-                .Pairs.Where(pair => pair.Key.Span.IndexOf("tasks/"u8) >= 0 && pair.Key.Span.IndexOf("node-"u8) >= 0)
+                .KeyValues.Where(pair =>
+                    pair.Key.Span.IndexOf("tasks/"u8) >= 0 && pair.Key.Span.IndexOf("node-"u8) >= 0
+                )
                 .Select(pair => pair.Version)
         );
     }
