@@ -83,6 +83,39 @@ public sealed class LoomClient : ILoomStore
 
     ILoomStore ILoomKeys.Unfenced => this;
 
+    /// <summary>
+    /// Creates a client, and waits until a server has accepted it. So a wrong address or password fails here, and not at
+    /// the first call as with the constructor.
+    /// </summary>
+    /// <param name="endpoints">The URLs of some servers, such as <c>http://loom:2379</c>. Separate several with commas.</param>
+    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <returns>The client. Keep one for the whole process, and dispose of it at the end.</returns>
+    /// <exception cref="LoomException">
+    /// CannotOpen, if the options are wrong. NoQuorum, if no server responds within the request timeout (15 s by default).
+    /// </exception>
+    public static Task<LoomClient> ConnectAsync(string endpoints, CancellationToken cancellationToken = default) =>
+        ConnectAsync(new LoomClientOptions { Endpoints = LoomClientOptions.Split(endpoints) }, cancellationToken);
+
+    /// <inheritdoc cref="ConnectAsync(string, CancellationToken)" path="/summary|/returns|/exception"/>
+    public static async Task<LoomClient> ConnectAsync(
+        LoomClientOptions options,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        LoomClient client = new(options);
+        try
+        {
+            await client.GetInfoAsync(cancellationToken).ConfigureAwait(false);
+            return client;
+        }
+        catch
+        {
+            await client.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
     /// <inheritdoc/>
     public async Task<Revision> PutAsync(
         ReadOnlyMemory<byte> key,

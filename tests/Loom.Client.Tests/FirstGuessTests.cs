@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Loom.Jobs;
+using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -8,6 +9,23 @@ namespace Loom.Client.Tests;
 /// <summary>Goal: what a new user types with one <c>using</c> compiles and works.</summary>
 internal sealed class FirstGuessTests
 {
+    [Test]
+    public async Task Connecting_fails_at_once_where_the_constructor_would_fail_at_the_first_call()
+    {
+        await using LoomClient client = await LoomClient.ConnectAsync(SharedCluster.Follower.Endpoint);
+        Assert.That(await client.ExistsAsync($"{Guid.NewGuid():N}"), Is.False);
+
+        LoomClientOptions nowhere = new()
+        {
+            Endpoints = [$"127.0.0.1:{FreePorts.Take()}"],
+            RequestTimeout = TimeSpan.FromMilliseconds(100),
+        };
+        await Assert.ThatAsync(
+            () => LoomClient.ConnectAsync(nowhere),
+            Throws.InstanceOf<LoomException>().With.Property(nameof(LoomException.Code)).EqualTo(LoomErrorCode.NoQuorum)
+        );
+    }
+
     [TestCase(true)]
     [TestCase(false)]
     public async Task A_host_has_one_check_of_its_client_in_whichever_order_they_are_added(bool isCheckFirst)

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using Loom.Jobs;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -52,11 +53,18 @@ internal sealed class EmbeddingSampleTests
         await items.PutAsync(1, new Item("pear", Count: 3));
         await items.UpdateAsync(1, item => item! with { Count = item.Count + 1 });
         LoomRecord<int, Item>? pear = await byName.EqualTo("pear").FirstOrDefaultAsync();
+        LoomPage<int, Item> page = await byName.From("m").Descending().ToPageAsync(limit: 20);
+        await store.CommitAsync(async t => t.Put(items, 2, (await t.GetAsync(items, 1))! with { Name = "plum" }));
+
+        JobQueue mail = store.Jobs("mail"); // using Loom.Jobs;
+        await mail.EnqueueAsync(new Mail("ann"), new JobOptions { Id = "ann/1", Delay = TimeSpan.FromHours(1) });
+        await mail.ScheduleAsync("digest", "0 3 * * *", new Mail("all")); // a recurring job
 
         await using LockHandle held = await store.LockAsync("billing", TimeSpan.FromSeconds(5));
         // end
 
         Assert.That((user, visits, pear!.Value.Count, held.IsHeld), Is.EqualTo(("ann", 1, 4, true)));
+        Assert.That((page.Items.Count, items.Get(2)), Is.EqualTo((1, new Item("plum", 4))));
         RequireOnPage("everyday");
         RequireOnPage("conditions");
     }
@@ -267,4 +275,6 @@ internal sealed class EmbeddingSampleTests
     // end
 
     private sealed record Item(string Name, int Count);
+
+    private sealed record Mail(string To);
 }

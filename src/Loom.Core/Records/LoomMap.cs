@@ -85,12 +85,8 @@ public sealed partial class LoomMap<
         GetAsync(key, ReadConsistency.Linearizable, cancellationToken);
 
     /// <summary>Returns whether the map has a record with this key. The read is linearizable, and fetches no value.</summary>
-    public async ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default)
-    {
-        RangeQuery query = new(KeyRange.Single(Layout.KeyOf(Layout.IdOf(key)))) { KeysOnly = true };
-        RangeResult found = await Store.RangeAsync(query, cancellationToken).ConfigureAwait(false);
-        return found.KeyValues.Count > 0;
-    }
+    public ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default) =>
+        PlainRecords.ExistsAsync(Store, Layout.KeyOf(Layout.IdOf(key)), cancellationToken);
 
     /// <summary>Reads a value with its revision, which can serve as an ETag. The read is linearizable.</summary>
     /// <returns>The record, or null if the map has no such key.</returns>

@@ -57,6 +57,13 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => PlainRecords.GetAsync(Checked(store).Unfenced, key, ValuesOf<T>(store), consistency, cancellationToken);
 
+    /// <summary>Returns whether a key exists. The read is linearizable, and fetches no value.</summary>
+    public static ValueTask<bool> ExistsAsync(
+        this ILoomKeys store,
+        string key,
+        CancellationToken cancellationToken = default
+    ) => PlainRecords.ExistsAsync(Checked(store), KeyText.Bytes(key), cancellationToken);
+
     /// <summary>
     /// Reads the typed values of all keys that begin with a prefix, in the order of the keys. The read is linearizable and
     /// sees one revision. It holds about 8 MiB at a time, so the prefix may have any number of keys.

@@ -57,6 +57,13 @@ internal static class PlainRecords
             ? new(key, serializer.Read(key, pair.Value), pair.ModRevision)
             : null;
 
+    public static async ValueTask<bool> ExistsAsync(ILoomKeys store, byte[] key, CancellationToken ct)
+    {
+        RangeQuery query = new(KeyRange.Single(key)) { KeysOnly = true };
+        RangeResult found = await store.RangeAsync(query, ct).ConfigureAwait(false);
+        return found.KeyValues.Count > 0;
+    }
+
     public static async IAsyncEnumerable<LoomRecord<string, T>> ListAsync<T>(
         ILoomStore store,
         KeyRange range,

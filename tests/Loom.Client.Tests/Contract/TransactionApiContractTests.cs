@@ -159,6 +159,12 @@ internal sealed class TransactionApiContractTests(StoreKind kind) : ContractFixt
 
         Assert.That(await map.All().Select(record => record.Value).ToListAsync(), Is.EqualTo([0, 20]));
         Assert.That((await map.ContainsKeyAsync(1), await map.ContainsKeyAsync(3)), Is.EqualTo((true, false)));
+
+        await Store.PutAsync(Prefix + "empty", "");
+        Assert.That(
+            (await Store.ExistsAsync(Prefix + "empty"), await Store.ExistsAsync(Prefix + "e")),
+            Is.EqualTo((true, false))
+        );
     }
 
     [Test]
