@@ -28,7 +28,7 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
         await job.StepAsync("ready", _ => SetState("ready"));
         if (order.Request.Lifetime is { } lifetime)
         {
-            await job.SleepAsync("lifetime", lifetime);
+            await job.DelayAsync("lifetime", lifetime);
             await job.StepAsync("expire", _ => SetState("expired"));
         }
 

@@ -16,7 +16,7 @@ internal sealed class JobListTests
             job.Id switch
             {
                 "runs" => Task.Delay(Timeout.Infinite, token),
-                "sleeps" => job.SleepAsync("night", TimeSpan.FromDays(1)),
+                "sleeps" => job.DelayAsync("night", TimeSpan.FromDays(1)),
                 "parent" => job.CallChildAsync("dies", 0, Plain),
                 "dies" or "parent/:dies" => job.FailAsync("no", retry: false, token),
                 _ => Task.CompletedTask,

@@ -53,7 +53,7 @@ internal sealed class EmbeddingSampleTests
         await items.PutAsync(1, new Item("pear", Count: 3));
         await items.UpdateAsync(1, item => item! with { Count = item.Count + 1 });
         LoomRecord<int, Item>? pear = await byName.EqualTo("pear").FirstOrDefaultAsync();
-        LoomPage<int, Item> page = await byName.From("m").Descending().ToPageAsync(limit: 20);
+        LoomPage<int, Item> page = await byName.StartsWith("p").Descending().ToPageAsync(limit: 20);
         await store.CommitAsync(async t => t.Put(items, 2, (await t.GetAsync(items, 1))! with { Name = "plum" }));
 
         JobQueue mail = store.Jobs("mail"); // using Loom.Jobs;

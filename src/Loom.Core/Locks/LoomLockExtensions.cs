@@ -41,13 +41,21 @@ public static class LoomLockExtensions
             $"Others held the lock '{name}' for the whole timeout of {timeout}. This caller does not hold it."
         );
 
-    /// <summary>Takes a distributed lock if it becomes free within a timeout. By default it does not wait for other holders.</summary>
+    /// <summary>Takes a distributed lock if it becomes free within a timeout.</summary>
     /// <returns>The handle, or null if others held the lock for the whole timeout. Check it before you do the work.</returns>
     /// <inheritdoc cref="LockAsync(ILoomStore, string, TimeSpan, CancellationToken)" path="/param|/remarks"/>
     public static Task<LockHandle?> TryLockAsync(
         this ILoomStore store,
         string name,
-        TimeSpan timeout = default,
+        TimeSpan timeout,
         CancellationToken cancellationToken = default
     ) => new LoomLock(store, name).TryAcquireAsync(timeout, cancellationToken);
+
+    /// <summary>Takes a distributed lock if it is free now, and does not wait for other holders.</summary>
+    /// <returns>The handle, or null if another caller holds the lock. Check it before you do the work.</returns>
+    public static Task<LockHandle?> TryLockAsync(
+        this ILoomStore store,
+        string name,
+        CancellationToken cancellationToken = default
+    ) => store.TryLockAsync(name, TimeSpan.Zero, cancellationToken);
 }

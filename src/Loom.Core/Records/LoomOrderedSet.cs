@@ -23,32 +23,41 @@ public abstract class LoomOrderedSet<TBy, TKey, TValue>
 
     private KeyRange Whole => KeyText.Prefix(Source.Prefix);
 
-    /// <summary>All records.</summary>
+    /// <summary>Selects all records.</summary>
     public LoomQuery<TKey, TValue> All() => Query(Whole);
 
-    /// <summary>The records with this key or indexed value.</summary>
+    /// <inheritdoc cref="LoomQuery{TKey, TValue}.CountAsync"/>
+    public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
+        All().CountAsync(cancellationToken);
+
+    /// <summary>Selects the records whose key, or indexed value, equals <paramref name="value"/>.</summary>
     public LoomQuery<TKey, TValue> EqualTo(TBy value) => Exactly(format.Write(value));
 
-    /// <summary>The records from <paramref name="first"/> on, itself included.</summary>
-    public LoomQuery<TKey, TValue> From(TBy first) => Query(Whole with { Start = Place(first) });
+    /// <summary>Selects the records whose key, or indexed value, comes after <paramref name="value"/>.</summary>
+    public LoomQuery<TKey, TValue> GreaterThan(TBy value) => Query(Whole with { Start = PlaceAfter(value) });
 
-    /// <summary>The records before <paramref name="end"/>, itself not included.</summary>
-    public LoomQuery<TKey, TValue> Before(TBy end) => Query(Whole with { End = Place(end) });
+    /// <summary>Selects the records whose key, or indexed value, is <paramref name="value"/> or comes after it.</summary>
+    public LoomQuery<TKey, TValue> GreaterThanOrEqualTo(TBy value) => Query(Whole with { Start = Place(value) });
 
-    /// <summary>The records from <paramref name="first"/> up to, but not including, <paramref name="end"/>.</summary>
+    /// <summary>Selects the records whose key, or indexed value, comes before <paramref name="value"/>.</summary>
+    public LoomQuery<TKey, TValue> LessThan(TBy value) => Query(Whole with { End = Place(value) });
+
+    /// <summary>Selects the records whose key, or indexed value, is <paramref name="value"/> or comes before it.</summary>
+    public LoomQuery<TKey, TValue> LessThanOrEqualTo(TBy value) => Query(Whole with { End = PlaceAfter(value) });
+
+    /// <summary>Selects the records from <paramref name="first"/> up to, but not including, <paramref name="end"/>.</summary>
     public LoomQuery<TKey, TValue> InRange(TBy first, TBy end) => Query(new KeyRange(Place(first), Place(end)));
 
-    /// <summary>The records from <paramref name="first"/> through <paramref name="last"/>, both included, as in SQL.</summary>
-    public LoomQuery<TKey, TValue> Between(TBy first, TBy last) =>
-        Query(new KeyRange(Place(first), KeyText.Bytes(Source.Prefix + format.Write(last) + KeyFormat.AfterSeparator)));
+    /// <summary>Selects the records from <paramref name="first"/> through <paramref name="last"/>, both included, as in SQL.</summary>
+    public LoomQuery<TKey, TValue> Between(TBy first, TBy last) => Query(new KeyRange(Place(first), PlaceAfter(last)));
 
-    /// <summary>The records whose tuple begins with these whole parts: <c>WithLeadingParts("ann")</c> for ("ann", 7).</summary>
+    /// <summary>Selects the records whose tuple begins with these whole parts: <c>WithLeadingParts("ann")</c> for ("ann", 7).</summary>
     /// <exception cref="ArgumentException">A part has another type than the tuple has there.</exception>
     public LoomQuery<TKey, TValue> WithLeadingParts(params object?[] parts) => Exactly(format.WriteFirst(parts));
 
-    /// <summary>The records whose string begins with a text. Of a tuple, the first part counts.</summary>
+    /// <summary>Selects the records whose string begins with a text. Of a tuple, the first part counts.</summary>
     /// <exception cref="InvalidOperationException">The order does not begin with a string.</exception>
-    public LoomQuery<TKey, TValue> WithPrefix(string text) =>
+    public LoomQuery<TKey, TValue> StartsWith(string text) =>
         format.BeginsWithText
             ? Query(
                 KeyText.Prefix(
@@ -60,6 +69,10 @@ public abstract class LoomOrderedSet<TBy, TKey, TValue>
             );
 
     private byte[] Place(TBy value) => KeyText.Bytes(Source.Prefix + format.Write(value));
+
+    /// <summary>The first key behind all entries with this value.</summary>
+    private byte[] PlaceAfter(TBy value) =>
+        KeyText.Bytes(Source.Prefix + format.Write(value) + KeyFormat.AfterSeparator);
 
     private LoomQuery<TKey, TValue> Exactly(string text) =>
         Query(

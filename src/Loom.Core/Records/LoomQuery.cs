@@ -22,7 +22,7 @@ namespace Loom;
 ///     Console.WriteLine($"{record.Key}: {record.Value}");
 /// }
 ///
-/// LoomPage&lt;long, string&gt; page = await names.From(100).ToPageAsync(limit: 20);
+/// LoomPage&lt;long, string&gt; page = await names.GreaterThan(100).ToPageAsync(limit: 20);
 /// </code>
 /// </example>
 public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, TValue>>
@@ -122,7 +122,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         return new(records, at, null);
     }
 
-    /// <summary>The number of records. It reads no value. On an index it counts the entries.</summary>
+    /// <summary>Counts the records, without reading their values. On an index it counts the entries.</summary>
     public async ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
         (
             await selection

@@ -9,7 +9,7 @@ public enum JobStepKind
     /// <summary><c>StepAsync</c>.</summary>
     Step = 0,
 
-    /// <summary><c>SleepAsync</c>.</summary>
+    /// <summary><c>DelayAsync</c>.</summary>
     Sleep = 1,
 
     /// <summary><c>WaitForSignalAsync</c>, or a signal that has come before its wait.</summary>

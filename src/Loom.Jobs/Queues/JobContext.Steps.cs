@@ -140,7 +140,7 @@ public sealed partial class JobContext
     /// How long to wait, at most 100 years. It counts from the first run that reached this call. A negative delay ends
     /// at once.
     /// </param>
-    public Task SleepAsync(string name, TimeSpan delay)
+    public Task DelayAsync(string name, TimeSpan delay)
     {
         JobOptions.CheckWait(delay = NotNegative(delay));
         return Add<NoResult?>(new(JobStepKind.Sleep, name) { Delay = delay });

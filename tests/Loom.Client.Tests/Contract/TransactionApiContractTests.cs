@@ -168,7 +168,7 @@ internal sealed class TransactionApiContractTests(StoreKind kind) : ContractFixt
     }
 
     [Test]
-    public async Task Between_includes_both_ends_and_a_range_only_its_first()
+    public async Task Each_comparison_includes_the_ends_that_its_name_says()
     {
         LoomMap<int, string> map = Store.Map<int, string>(Prefix + "map");
         LoomIndex<string, int, string> byText = map.AddIndex("text", text => text);
@@ -180,6 +180,12 @@ internal sealed class TransactionApiContractTests(StoreKind kind) : ContractFixt
         Assert.That(await map.Between(1, 3).Select(record => record.Key).ToListAsync(), Is.EqualTo([1, 2, 3]));
         Assert.That(await byText.Between("b", "c").Select(record => record.Key).ToListAsync(), Is.EqualTo([1, 2, 3]));
         Assert.That(await byText.InRange("b", "c").Select(record => record.Key).ToListAsync(), Is.EqualTo([1]));
+        Assert.That(await byText.GreaterThan("c").Select(record => record.Key).ToListAsync(), Is.EqualTo([4]));
+        Assert.That(
+            await byText.LessThanOrEqualTo("c").Select(record => record.Key).ToListAsync(),
+            Is.EqualTo([0, 1, 2, 3])
+        );
+        Assert.That((await map.GreaterThan(3).CountAsync(), await map.CountAsync()), Is.EqualTo((1, 5)));
     }
 
     [Test]

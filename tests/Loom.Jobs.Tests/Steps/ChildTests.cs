@@ -87,7 +87,7 @@ public sealed class ChildTests
         {
             string name = job.GetPayload<string>();
             await queue.Step(job, name, hasUndo: false);
-            await job.SleepAsync("pause", FromMinutes(name[0] - 'a'));
+            await job.DelayAsync("pause", FromMinutes(name[0] - 'a'));
             await (name == "b" && isBroken ? queue.Fail(job, "end b") : queue.Step(job, "end " + name, hasUndo: false));
         };
         queue["main"] = (job, _) =>
@@ -114,7 +114,7 @@ public sealed class ChildTests
             string name = job.GetPayload<string>();
             await queue.Step(job, name);
             await job.CallChildAsync("disk", name + new string('x', 1000), Of("disk"));
-            await job.SleepAsync("boot", FromDays(name == "second" ? 99 : 0));
+            await job.DelayAsync("boot", FromDays(name == "second" ? 99 : 0));
         };
         queue["main"] = async (job, _) =>
         {

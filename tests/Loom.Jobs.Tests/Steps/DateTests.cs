@@ -85,7 +85,7 @@ internal sealed class DateTests
                     Deadline = start.AddHours(2),
                 }
             );
-            await job.SleepAsync("pause", FromHours(5));
+            await job.DelayAsync("pause", FromHours(5));
         };
 
         JobInfo job = await queue.BeginAsync(new() { MaxAttempts = 1 }, FromHours(6.5));
@@ -98,11 +98,11 @@ internal sealed class DateTests
     {
         await using StepQueue queue = new();
         DateTimeOffset start = Now(queue);
-        queue["child"] = (job, _) => job.SleepAsync("long", FromDays(1));
+        queue["child"] = (job, _) => job.DelayAsync("long", FromDays(1));
         queue["main"] = (job, _) =>
             Task.WhenAll(
                 job.CallChildAsync("c", 1, Of("child") with { Deadline = Now(queue).AddHours(2) }),
-                job.SleepAsync("causes a replay", FromHours(1))
+                job.DelayAsync("causes a replay", FromHours(1))
             );
 
         JobInfo job = await queue.BeginAsync(advance: FromHours(2.5));

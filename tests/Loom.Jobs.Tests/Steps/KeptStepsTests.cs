@@ -192,7 +192,7 @@ public sealed class KeptStepsTests
         queue["main"] = async (job, _) =>
         {
             await (throws ? throw new IOException("no settings") : queue.Step(job, "charge"));
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         };
         await queue.BeginAsync(new() { MaxAttempts = 1 });
         throws = true;
@@ -215,7 +215,7 @@ public sealed class KeptStepsTests
             async (job, _) =>
             {
                 await Task.WhenAll(job.CallChildAsync("a", 1, Of("vm")), job.CallChildAsync("b", 1, Of("vm")));
-                await job.SleepAsync("pause", FromDays(1));
+                await job.DelayAsync("pause", FromDays(1));
             }
         );
         queue["vm"] = (job, _) => job.StepAsync("vm", _ => Task.CompletedTask, _ => throw new IOException("locked"));
@@ -283,7 +283,7 @@ public sealed class KeptStepsTests
         {
             await queue.Step(job, "network");
             await (isInChild ? job.CallChildAsync("vm", 1, Of("vm")) : queue.Step(job, "vm", hasUndo));
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         };
         await queue.BeginAsync(new() { MaxAttempts = 1 });
         Assert.That(await queue.Jobs.SkipFailedUndoAsync(Id), Is.False);
@@ -319,7 +319,7 @@ public sealed class KeptStepsTests
                 await (
                     !isNew ? Task.CompletedTask
                     : added == "failure" ? job.StepAsync("check", ct => job.FailAsync("no", retry: false, ct))
-                    : job.SleepAsync("new", FromDays(9))
+                    : job.DelayAsync("new", FromDays(9))
                 );
                 await (isNew ? queue.Step(job, "newer") : Task.CompletedTask);
                 await queue.Step(job, "vm");
@@ -327,7 +327,7 @@ public sealed class KeptStepsTests
 
             async Task DnsAsync()
             {
-                await job.SleepAsync("later", FromHours(1));
+                await job.DelayAsync("later", FromHours(1));
                 await queue.Step(job, "dns", hasUndo: false);
             }
         };
@@ -404,7 +404,7 @@ public sealed class KeptStepsTests
         queue["main"] = async (job, _) =>
         {
             await queue.Step(job, "charge");
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         };
         await queue.BeginAsync();
 
@@ -426,7 +426,7 @@ public sealed class KeptStepsTests
         await using StepQueue queue = new((job, _) => job.CallChildAsync("vm", 1, Of("vm"), queue: "machines"));
         queue["vm"] = async (job, _) =>
         {
-            await job.SleepAsync("boot", FromMinutes(1));
+            await job.DelayAsync("boot", FromMinutes(1));
             await queue.Step(job, "of " + job.Info.ParentQueue);
         };
         queue.Start(queue: "machines");

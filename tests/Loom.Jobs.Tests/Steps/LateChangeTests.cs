@@ -79,7 +79,7 @@ public sealed class LateChangeTests
         queue["main"] = async (job, _) =>
         {
             await queue.Step(job, "charge");
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         };
         await queue.BeginAsync();
         queue["main"] = (job, _) => Task.WhenAll(queue.Step(job, "charge"), queue.Step(job, "charge"));

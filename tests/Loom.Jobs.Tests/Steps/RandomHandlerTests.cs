@@ -181,7 +181,7 @@ public sealed class RandomHandlerTests
                 case "fork":
                     return string.Concat(await Task.WhenAll(part.Parts.Select(one => RunAsync(job, one))));
                 case "sleep":
-                    await job.SleepAsync(part.Name, FromSeconds(15));
+                    await job.DelayAsync(part.Name, FromSeconds(15));
                     return "";
                 case "signal":
                     return await job.WaitForSignalAsync<string>(part.Name, FromDays(1));

@@ -20,7 +20,7 @@ public sealed class ReplayTests
             Task signal = job.WaitForSignalAsync<int>("a late signal", FromDays(9));
             await queue.Note(await Task.WhenAny(signal, slow, fast) == fast ? "fast" : "other");
             decided.TrySetResult();
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         };
 
         await queue.BeginAsync();
@@ -39,10 +39,10 @@ public sealed class ReplayTests
         queue["main"] = async (job, ct) =>
         {
             Task approval = job.WaitForSignalAsync<bool>("approve", FromDays(9));
-            Task timer = job.SleepAsync("timer", FromDays(1));
+            Task timer = job.DelayAsync("timer", FromDays(1));
             await Task.Delay(50, ct);
             await queue.Step(job, await Task.WhenAny(approval, timer) == approval ? "ship" : "escalate");
-            await job.SleepAsync("close", FromDays(2));
+            await job.DelayAsync("close", FromDays(2));
         };
         await queue.BeginAsync(advance: FromDays(1));
         await Wait.UntilAsync(async () =>
@@ -63,11 +63,11 @@ public sealed class ReplayTests
         await using StepQueue queue = new();
         queue["main"] = async (job, ct) =>
         {
-            Task limit = job.SleepAsync("limit", FromDays(1));
+            Task limit = job.DelayAsync("limit", FromDays(1));
             await Task.Delay(20, ct);
             Task approval = job.WaitForSignalAsync<bool>("approve", FromDays(9));
             await queue.Step(job, await Task.WhenAny(approval, limit) == approval ? "ship" : "refund");
-            await job.SleepAsync("close", FromDays(2));
+            await job.DelayAsync("close", FromDays(2));
         };
         await queue.EnqueueAsync();
         await (isEarly ? queue.Jobs.SignalAsync(StepQueue.Id, "approve", true) : Task.CompletedTask);
@@ -89,7 +89,7 @@ public sealed class ReplayTests
         queue["main"] = async (job, _) =>
         {
             await queue.Step(job, isRandom ? $"charge {Guid.NewGuid()}" : "charge");
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         };
         using RecordedLog log = new(Microsoft.Extensions.Logging.LogLevel.Warning);
         queue.Start(options => options.LoggerFactory = log);

@@ -42,7 +42,7 @@ public sealed class RetryTests
         queue["child"] = async (job, _) =>
         {
             await queue.Step(job, "charge");
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         };
         queue["main"] = (job, _) => job.CallChildAsync("a", "", Of("child"));
         await queue.BeginAsync();

@@ -156,7 +156,7 @@ public sealed class StepTests
             }
             catch (StepFailedException failure) when (failure.Message.Contains("time limit", StringComparison.Ordinal))
             {
-                await job.SleepAsync("pause", FromHours(1));
+                await job.DelayAsync("pause", FromHours(1));
                 await queue.Step(job, "fallback");
             }
         };
@@ -179,7 +179,7 @@ public sealed class StepTests
             {
                 foreach (string step in steps)
                 {
-                    await (step == "wait" ? job.SleepAsync(step, FromDays(1)) : queue.Step(job, step));
+                    await (step == "wait" ? job.DelayAsync(step, FromDays(1)) : queue.Step(job, step));
                 }
             };
         queue["main"] = Version("a", "b", "c", "wait", "d");
@@ -202,7 +202,7 @@ public sealed class StepTests
         {
             try
             {
-                await (way == "wait" ? job.SleepAsync("ship", FromSeconds(9)) : job.StepAsync("ship", ShipAsync));
+                await (way == "wait" ? job.DelayAsync("ship", FromSeconds(9)) : job.StepAsync("ship", ShipAsync));
             }
             catch (Exception)
             {
@@ -287,7 +287,7 @@ public sealed class StepTests
             await (
                 mistake switch
                 {
-                    "twice" => Task.WhenAll(job.SleepAsync("b", Zero), queue.Step(job, "b")),
+                    "twice" => Task.WhenAll(job.DelayAsync("b", Zero), queue.Step(job, "b")),
                     "large" => job.StepAsync("b", _ => Task.FromResult(new byte[3 << 20])),
                     "unreadable" => job.StepAsync("b", _ => Task.FromResult(new Stack<int>([1, 2]))),
                     _ => queue.Step(job, "b"),
@@ -313,7 +313,7 @@ public sealed class StepTests
             await queue.Note(
                 Assert.Throws<InvalidOperationException>(() => job.CommitWithStep(t => t.Put("k", 1)))!.GetType().Name
             );
-            await job.StepAsync("outer", _ => job.SleepAsync("inner", Zero));
+            await job.StepAsync("outer", _ => job.DelayAsync("inner", Zero));
         };
 
         JobInfo dead = await queue.BeginAsync(new() { MaxAttempts = 1 });
@@ -371,7 +371,7 @@ public sealed class StepTests
         async Task NewAsync(JobContext job, CancellationToken ct)
         {
             NewDisk disk = await job.StepAsync("disk", _ => Task.FromResult(new NewDisk("d", IsEncrypted: true)));
-            await job.SleepAsync("pause", FromHours(1));
+            await job.DelayAsync("pause", FromHours(1));
             await queue.Note($"{disk}");
         }
 

@@ -27,7 +27,7 @@ public sealed class UndoTests
             await (
                 cause == "step" ? job.StepAsync("x", _ => job.FailAsync("no", retry: false, default))
                 : cause == "handler" ? throw new IOException("no")
-                : job.SleepAsync("pause", FromDays(9))
+                : job.DelayAsync("pause", FromDays(9))
             );
         };
         await queue.BeginAsync(new() { MaxAttempts = 2, Deadline = queue.Test.Store.Time.GetUtcNow().AddDays(1) });
@@ -133,7 +133,7 @@ public sealed class UndoTests
                 _ => isBroken ? throw new IOException("locked") : queue.Note("undo b")
             );
             await queue.Step(job, "c");
-            await job.SleepAsync("pause", FromMinutes(1));
+            await job.DelayAsync("pause", FromMinutes(1));
             await queue.Step(job, "d");
         };
         await queue.BeginAsync(new() { MaxAttempts = 3 });
@@ -187,7 +187,7 @@ public sealed class UndoTests
         TaskCompletionSource polls = new(TaskCreationOptions.RunContinuationsAsynchronously);
         async Task InvoiceAsync(JobContext job)
         {
-            await job.SleepAsync("trial", FromDays(30));
+            await job.DelayAsync("trial", FromDays(30));
             await queue.Step(job, "invoice");
         }
 
@@ -243,7 +243,7 @@ public sealed class UndoTests
         async Task WithStepAsync(JobContext job, CancellationToken ct)
         {
             await queue.Step(job, "disk");
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         }
 
         queue["main"] = WithStepAsync;
@@ -268,7 +268,7 @@ public sealed class UndoTests
         queue["main"] = async (job, _) =>
         {
             await queue.Step(job, job.GetPayload<string>());
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         };
         await queue.BeginAsync();
 

@@ -15,7 +15,7 @@ public sealed class WaitTests
     [Test]
     public async Task A_job_of_three_days_costs_a_test_a_few_writes_and_leaves_nothing()
     {
-        await using StepQueue queue = new((job, _) => job.SleepAsync("pause", FromDays(3)));
+        await using StepQueue queue = new((job, _) => job.DelayAsync("pause", FromDays(3)));
 
         JobInfo waiting = await queue.BeginAsync(advance: FromDays(3) - FromSeconds(1));
         Assert.That((waiting.State, waiting.WaitDescription), Is.EqualTo((JobState.Waiting, "sleep 'pause'")));
@@ -90,7 +90,7 @@ public sealed class WaitTests
 
             async Task InvoiceAsync()
             {
-                await job.SleepAsync("month", FromDays(30));
+                await job.DelayAsync("month", FromDays(30));
                 await queue.Step(job, "invoice");
             }
 
@@ -158,9 +158,9 @@ public sealed class WaitTests
         {
             await Task.WhenAny(
                 job.WaitForSignalAsync<bool>("hurry", FromDays(2)),
-                job.SleepAsync("usual", FromDays(1))
+                job.DelayAsync("usual", FromDays(1))
             );
-            await job.SleepAsync("pause", FromDays(2));
+            await job.DelayAsync("pause", FromDays(2));
             await queue.Step(job, "ship");
         };
 
@@ -174,8 +174,8 @@ public sealed class WaitTests
         DateTimeOffset date = queue.Test.Time.GetUtcNow().AddDays(1);
         queue["main"] = async (job, _) =>
         {
-            await job.SleepAsync("until", date - queue.Test.Time.GetUtcNow());
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("until", date - queue.Test.Time.GetUtcNow());
+            await job.DelayAsync("pause", FromDays(1));
         };
 
         Assert.That((await queue.BeginAsync(advance: FromDays(2))).State, Is.EqualTo(JobState.Done));
@@ -187,7 +187,7 @@ public sealed class WaitTests
         static async Task AwaitNumberAsync(JobContext job, CancellationToken _)
         {
             await job.WaitForSignalAsync<int>("approve", FromDays(3));
-            await job.SleepAsync("pause", FromDays(1));
+            await job.DelayAsync("pause", FromDays(1));
         }
 
         await using StepQueue queue = new(wasUsed ? AwaitNumberAsync : AwaitApprovalAsync);
@@ -241,7 +241,7 @@ public sealed class WaitTests
             async (job, ct) =>
             {
                 await Task.WhenAny(AwaitApprovalAsync(job, ct));
-                await job.SleepAsync("pause", FromDays(1));
+                await job.DelayAsync("pause", FromDays(1));
             }
         );
         await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "no such job");

@@ -79,7 +79,10 @@ internal sealed class IndexValueTests
             async () => await map.PutAsync(1, [.. Enumerable.Range(0, 41)]),
             Refused(LoomErrorCode.TooManyOperations).And.Message.Contains("at most 40")
         );
-        Assert.That((await index.All().CountAsync(), await index.From(80).CountAsync()), Is.EqualTo((40, 40)));
+        Assert.That(
+            (await index.All().CountAsync(), await index.GreaterThanOrEqualTo(80).CountAsync()),
+            Is.EqualTo((40, 40))
+        );
     }
 
     private static async Task RequireOrderAsync<TBy>(TBy[] ordered)

@@ -92,9 +92,9 @@ internal sealed class LoomMapTests
         await new LoomMap<int, int>(store, "m/other").PutAsync(1, 100);
         Assert.That(await map.WithLeadingParts("a").KeysAsync(), Is.EqualTo(keys[..2]));
         Assert.That(await map.WithLeadingParts("a", 2).KeysAsync(), Is.EqualTo(keys[1..2]));
-        Assert.That(await map.WithPrefix("a").KeysAsync(), Is.EqualTo(keys[..4]));
-        Assert.That(await map.From(keys[1]).KeysAsync(), Is.EqualTo(keys[1..]));
-        Assert.That(await map.Before(keys[1]).KeysAsync(), Is.EqualTo(keys[..1]));
+        Assert.That(await map.StartsWith("a").KeysAsync(), Is.EqualTo(keys[..4]));
+        Assert.That(await map.GreaterThanOrEqualTo(keys[1]).KeysAsync(), Is.EqualTo(keys[1..]));
+        Assert.That(await map.LessThan(keys[1]).KeysAsync(), Is.EqualTo(keys[..1]));
         Assert.That(await map.InRange(keys[1], keys[3]).KeysAsync(), Is.EqualTo(keys[1..3]));
         Assert.That((await map.All().Descending().FirstOrDefaultAsync())!.Key, Is.EqualTo(keys[4]));
 
@@ -243,7 +243,7 @@ internal sealed class LoomMapTests
         Assert.That(() => new LoomMap<int, int>(store, "m/r"), Throws.ArgumentException);
         Assert.That(() => map.Get((1, null!)), Throws.ArgumentException);
         Assert.That(() => map.WithLeadingParts("1"), Throws.ArgumentException);
-        Assert.That(() => map.WithPrefix("1"), Throws.InvalidOperationException);
+        Assert.That(() => map.StartsWith("1"), Throws.InvalidOperationException);
         await map.PutAsync((1, ""), 1);
         Assert.That(() => map.AddIndex("late", n => n), Throws.InvalidOperationException);
     }

@@ -57,8 +57,8 @@ internal sealed partial class RecordsSampleTests
         // end
 
         // sample: query
-        LoomPage<long, Order> page = await orders.From(1).ToPageAsync(limit: 1, cursor: null, ct);
-        LoomPage<long, Order> second = await orders.From(1).ToPageAsync(limit: 1, page.NextCursor, ct);
+        LoomPage<long, Order> page = await orders.GreaterThanOrEqualTo(1).ToPageAsync(limit: 1, cursor: null, ct);
+        LoomPage<long, Order> second = await orders.GreaterThanOrEqualTo(1).ToPageAsync(limit: 1, page.NextCursor, ct);
 
         LoomQuery<long, Order> ofAnn = byCustomer.EqualTo("ann").AtRevision(await store.ReadBarrierAsync(ct));
         long count = await ofAnn.CountAsync(ct); // all three at the same revision

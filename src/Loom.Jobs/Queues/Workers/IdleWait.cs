@@ -39,7 +39,7 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
         sleeping = new Sleep(seen, until);
         try
         {
-            await SleepAsync(seen, until, token).ConfigureAwait(false);
+            await DelayAsync(seen, until, token).ConfigureAwait(false);
         }
         finally
         {
@@ -47,7 +47,7 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
         }
     }
 
-    private async Task SleepAsync(AsyncStateTracker.Token seen, DateTimeOffset? until, CancellationToken token)
+    private async Task DelayAsync(AsyncStateTracker.Token seen, DateTimeOffset? until, CancellationToken token)
     {
         if (until is not { } moment)
         {
