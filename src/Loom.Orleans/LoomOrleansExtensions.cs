@@ -165,8 +165,6 @@ public static class LoomOrleansExtensions
     /// <summary>Orleans sends a grain's exception to its caller only if it knows the namespace of each inner exception.</summary>
     private static void AllowErrors(IServiceCollection services) =>
         services.Configure<ExceptionSerializationOptions>(options =>
-        {
-            options.SupportedNamespacePrefixes.Add("Loom.Store");
-            options.SupportedNamespacePrefixes.Add("Loom.Raft");
-        });
+            options.SupportedNamespacePrefixes.Add(typeof(LoomException).Namespace!)
+        );
 }

@@ -177,11 +177,12 @@ public sealed class MembershipTests
         await cluster["a"]
             .WaitAsync(_ => Roles(cluster["a"]).EndsWith("d:Voter", StringComparison.Ordinal), RealCluster.Soon());
         Assert.That(Roles(cluster["a"]), Is.EqualTo("a:Voter b:Voter c:Voter d:Voter"));
-        CancellationToken limit = RealCluster.Soon();
-        while (!IsOut(first) && !IsOut(second))
-        {
-            await Task.Delay(20, limit);
-        }
+        await Wait.UntilAsync(
+            () => Task.FromResult(IsOut(first) || IsOut(second)),
+            isOneOut => isOneOut,
+            _ =>
+                $"the first is {first.Status.Role}: {first.Status.Problem}; the second is {second.Status.Role}: {second.Status.Problem}"
+        );
         Assert.That(IsOut(first) && IsOut(second), Is.False);
 
         static bool IsOut(RaftNode node) =>
