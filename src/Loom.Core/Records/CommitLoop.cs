@@ -8,7 +8,10 @@ namespace Loom.Store.Records;
 /// comes between the two (X3).
 /// </summary>
 /// <param name="Store">What the function reads.</param>
-/// <param name="Send">Adds to each transaction and sends it, as a fence does. Null: the store takes it.</param>
+/// <param name="Send">
+/// Sends each transaction in place of the store, so that it can add conditions as a fence does. If it is null, the
+/// transaction goes to the store as it is.
+/// </param>
 internal readonly record struct CommitLoop(
     ILoomStore Store,
     Func<Transaction, CancellationToken, ValueTask<TransactionResult>>? Send
