@@ -1,0 +1,202 @@
+using System.Text;
+
+namespace Loom.Store.Model;
+
+/// <summary>What a key is to the map that it belongs to.</summary>
+internal enum MapPart
+{
+    /// <summary>The store gives the key no meaning.</summary>
+    None,
+    Record,
+
+    /// <summary>The definition of an index, or a key beside it that says what state the index is in.</summary>
+    IndexState,
+
+    /// <summary>A key that only the store writes: an index entry, a pending mark, or a record's list of entries.</summary>
+    Derived,
+}
+
+/// <summary>
+/// The keys of one map. This is a stored format, and the store and every client must agree on it.
+/// <code>
+/// NAME/r/ID                        a record; ID is its key as text
+/// NAME/.version                    exists once a record may have a version above 1
+/// NAME/.indexes/INDEX              the definition of an index (IndexDefinition); deleting it drops the index
+/// NAME/.indexes/INDEX/built        every record has its entries, or is marked as pending
+/// NAME/.indexes/INDEX/enforced     a unique index that no writer of the application may lack
+/// NAME/.indexes/INDEX/problem      why the last build failed, as text
+/// NAME/.indexes/INDEX/duplicates   the records that share a value of a unique index, as text
+/// NAME/.processes/LEASE            a running process that has declared the map; the value lists its indexes
+/// NAME/i/INDEX/VALUE 00 ID         an entry; its value is ID
+/// NAME/i/.pending/INDEX/ID         the record was written without this index, so its entries there may be outdated
+/// NAME/i/.entries/ID 00 FF LIST    the entries that the record has (IndexedValues.WriteList)
+/// </code>
+/// INDEX is <see cref="IndexDefinition.Id"/>. All that apply needs is in the keys, so it never reads a value from disk.
+/// </summary>
+/// <param name="name">The name of the map in UTF-8.</param>
+internal sealed class MapKeys(ReadOnlyMemory<byte> name)
+{
+    public const string Built = "built";
+    public const string Enforced = "enforced";
+    public const string Problem = "problem";
+    public const string Duplicates = "duplicates";
+
+    private static ReadOnlySpan<byte> RecordsMark => "/r/"u8;
+
+    private static ReadOnlySpan<byte> DerivedMark => "/i/"u8;
+
+    private static ReadOnlySpan<byte> StateMark => "/.indexes/"u8;
+
+    private static ReadOnlySpan<byte> ListsMark => "/i/.entries/"u8;
+
+    /// <summary>The byte FF occurs in no text. The zero before it keeps the lists in the order of their records.</summary>
+    private static ReadOnlySpan<byte> EndOfId => [0, 0xFF];
+
+    public MapKeys(string name)
+        : this(Bytes.Strict.GetBytes(name)) { }
+
+    public ReadOnlyMemory<byte> Name => name;
+
+    public KeyRange Records => KeyRange.Prefix(Join(RecordsMark));
+
+    public KeyRange Derived => KeyRange.Prefix(Join(DerivedMark));
+
+    public KeyRange IndexStates => KeyRange.Prefix(Join(StateMark));
+
+    public KeyRange Processes => KeyRange.Prefix(Join("/.processes/"u8));
+
+    /// <summary>The pending marks of all indexes.</summary>
+    public KeyRange AllPending => KeyRange.Prefix(Join("/i/.pending/"u8));
+
+    public byte[] Version => Join("/.version"u8);
+
+    /// <summary>Finds out whether a key could belong to a map. No name of a map has a part r or i, so the first one decides.</summary>
+    /// <param name="key">Any key.</param>
+    /// <param name="nameLength">How many bytes at the start of the key are the name of that map.</param>
+    public static MapPart PartOf(ReadOnlySpan<byte> key, out int nameLength)
+    {
+        for (nameLength = 0; key[nameLength..].IndexOf((byte)'/') is >= 0 and int slash; nameLength++)
+        {
+            nameLength += slash;
+            ReadOnlySpan<byte> rest = key[nameLength..];
+            MapPart part =
+                rest.StartsWith(RecordsMark) ? MapPart.Record
+                : rest.StartsWith(DerivedMark) ? MapPart.Derived
+                : rest.StartsWith(StateMark) ? MapPart.IndexState
+                : MapPart.None;
+            if (part != MapPart.None)
+            {
+                return part;
+            }
+        }
+
+        return MapPart.None;
+    }
+
+    /// <summary>
+    /// Whether the store may change a key of <paramref name="read"/> by itself when a command writes
+    /// <paramref name="written"/>, because it keeps the indexes of a map. It may say yes where nothing changes.
+    /// </summary>
+    public static bool MayDerive(KeyRange written, KeyRange read)
+    {
+        if (written.IsSingle || read.IsSingle)
+        {
+            ReadOnlyMemory<byte> key = read.IsSingle ? read.Start : written.Start;
+            MapPart part = PartOf(key.Span, out int length);
+            MapPart unaffected = read.IsSingle ? MapPart.Record : MapPart.Derived;
+            return part != MapPart.None && part != unaffected && new MapKeys(key[..length]).MayDeriveHere(written, read);
+        }
+
+        // A range that has only some of a map's index keys begins or ends inside that map, as does one with only some of
+        // its records. If neither range is so, each has the whole map or none of it, and the two overlap anyway.
+        foreach (ReadOnlyMemory<byte> end in (ReadOnlySpan<ReadOnlyMemory<byte>>)[written.Start, written.End, read.Start, read.End])
+        {
+            if (MayDeriveNear(end, written, read))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether a value of an index is a tuple with a null in it. As in SQL, such values never collide.</summary>
+    public static bool HasNull(ReadOnlySpan<byte> value)
+    {
+        foreach (Range part in value.Split((byte)0))
+        {
+            if (value[part] is [1])
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    public byte[] Record(ReadOnlySpan<byte> id) => Join(RecordsMark, id);
+
+    /// <summary>The id in the key of a record.</summary>
+    public ReadOnlyMemory<byte> IdOf(ReadOnlyMemory<byte> record) => record[(name.Length + RecordsMark.Length)..];
+
+    public byte[] Definition(string index) => Join(StateMark, Utf8(index));
+
+    /// <param name="index">The id of the index.</param>
+    /// <param name="state"><see cref="Built"/>, <see cref="Enforced"/>, <see cref="Problem"/> or <see cref="Duplicates"/>.</param>
+    public byte[] State(string index, string state) => Join(StateMark, Utf8($"{index}/{state}"));
+
+    /// <summary>Takes a key of <see cref="IndexStates"/> apart. The state is empty for the definition itself.</summary>
+    public (string Index, string State) ReadState(ReadOnlySpan<byte> key)
+    {
+        string rest = Encoding.UTF8.GetString(key[(name.Length + StateMark.Length)..]);
+        int slash = rest.IndexOf('/', StringComparison.Ordinal);
+        return slash < 0 ? (rest, "") : (rest[..slash], rest[slash..] is "/" ? "/" : rest[(slash + 1)..]);
+    }
+
+    public KeyRange Entries(string index) => KeyRange.Prefix(Join(DerivedMark, Utf8(index + "/")));
+
+    /// <summary>The entries of all records that have this value.</summary>
+    public KeyRange Entries(string index, ReadOnlySpan<byte> value) => KeyRange.Prefix(Entry(index, value, []));
+
+    public byte[] Entry(string index, ReadOnlySpan<byte> value, ReadOnlySpan<byte> id) =>
+        [.. name.Span, .. DerivedMark, .. Utf8(index), (byte)'/', .. value, 0, .. id];
+
+    public KeyRange Pending(string index) => KeyRange.Prefix(Pending(index, []));
+
+    public byte[] Pending(string index, ReadOnlySpan<byte> id) => Join(Utf8($"/i/.pending/{index}/"), id);
+
+    /// <summary>What the key of a record's list of entries begins with.</summary>
+    public byte[] ListPrefix(ReadOnlySpan<byte> id) => [.. name.Span, .. ListsMark, .. id, .. EndOfId];
+
+    /// <summary>Takes the key of a record's list of entries apart.</summary>
+    public (ReadOnlyMemory<byte> Id, List<IndexValues> List) ReadList(ReadOnlyMemory<byte> key)
+    {
+        ReadOnlyMemory<byte> rest = key[(name.Length + ListsMark.Length)..];
+        int end = rest.Span.IndexOf(EndOfId);
+        return end < 0 ? (rest, []) : (rest[..end], IndexedValues.ReadList(rest[(end + EndOfId.Length)..]) ?? []);
+    }
+
+    private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
+
+    /// <summary>Tries each map that the key could lie in. Its name is the key up to one of its slashes.</summary>
+    private static bool MayDeriveNear(ReadOnlyMemory<byte> key, KeyRange written, KeyRange read)
+    {
+        for (int length = 0; length < key.Length; length++)
+        {
+            if (key.Span[length] == '/' && new MapKeys(key[..length]).MayDeriveHere(written, read))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private bool MayDeriveHere(KeyRange written, KeyRange read) =>
+        written.Overlaps(IndexStates)
+            ? read.Overlaps(Derived) || read.Overlaps(IndexStates)
+            : written.Overlaps(Records) && read.Overlaps(Derived);
+
+    private byte[] Join(ReadOnlySpan<byte> mark, ReadOnlySpan<byte> rest = default) =>
+        [.. name.Span, .. mark, .. rest];
+}

@@ -1,0 +1,44 @@
+using System.Text;
+
+namespace Loom.Store.Model;
+
+/// <summary>An index as the store has it: its definition and the keys beside it (<see cref="MapKeys"/>).</summary>
+/// <param name="Id">Its <see cref="IndexDefinition.Id"/>.</param>
+/// <param name="Definition">Null if the stored value is damaged.</param>
+/// <param name="Created">The revision that defined it. An index that is dropped and defined again has another.</param>
+internal sealed record StoredIndex(string Id, IndexDefinition? Definition, Revision Created)
+{
+    public string Name => IndexDefinition.NameOf(Id);
+
+    /// <summary>Every record has its entries, or is marked as pending.</summary>
+    public bool IsBuilt { get; init; }
+
+    /// <summary>It is unique, and the store refuses every writer of the application that lacks it.</summary>
+    public bool IsEnforced { get; init; }
+
+    /// <summary>Why its last build failed, or null.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>Says which records share a value although the index is unique, or is null.</summary>
+    public string? Duplicates { get; init; }
+
+    /// <param name="map">The map.</param>
+    /// <param name="pairs">All of <see cref="MapKeys.IndexStates"/>.</param>
+    public static StoredIndex[] ReadAll(MapKeys map, IReadOnlyList<KeyValue> pairs)
+    {
+        ILookup<(string Index, string State), KeyValue> byState = pairs.ToLookup(pair => map.ReadState(pair.Key.Span));
+        return [.. byState.Where(one => one.Key.State == "").Select(one => Read(one.Key.Index, one.First()))];
+
+        StoredIndex Read(string id, KeyValue definition) =>
+            new(id, IndexDefinition.Read(definition.Value.Span), definition.CreateRevision)
+            {
+                IsBuilt = byState.Contains((id, MapKeys.Built)),
+                IsEnforced = byState.Contains((id, MapKeys.Enforced)),
+                Problem = Text(id, MapKeys.Problem),
+                Duplicates = Text(id, MapKeys.Duplicates),
+            };
+
+        string? Text(string id, string state) =>
+            byState[(id, state)].Select(pair => Encoding.UTF8.GetString(pair.Value.Span)).FirstOrDefault();
+    }
+}
