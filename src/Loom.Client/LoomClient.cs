@@ -133,9 +133,12 @@ public sealed class LoomClient : ILoomStore
         ArgumentNullException.ThrowIfNull(put);
         TransactionReads.ThrowIfInside(this);
         ThrowIf(OperationChecks.Check(put));
-        WriteResponse response = await calls
-            .WriteAsync(new StoreWrite { Put = ClientTranslation.Request(put) }, cancellationToken)
-            .ConfigureAwait(false);
+        StoreWrite write = new()
+        {
+            Put = ClientTranslation.Request(put),
+            IndexedValues = { ClientTranslation.IndexedValuesOf([put]) },
+        };
+        WriteResponse response = await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false);
         return ClientTranslation.Result(response.Put, new Revision(response.Revision), response.Deduplicated);
     }
 
@@ -163,7 +166,7 @@ public sealed class LoomClient : ILoomStore
     )
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        ThrowIf(OperationChecks.CheckForm(transaction, OperationLimits.OfLog));
+        ThrowIf(OperationChecks.CheckForm(transaction));
         if (!transaction.IsReadOnly)
         {
             TransactionReads.ThrowIfInside(this);
@@ -173,6 +176,8 @@ public sealed class LoomClient : ILoomStore
                 MaxBytes = transaction.MaxBytes,
                 Adds = transaction.Success is [PutOperation { Adds: true }],
                 Losses = transaction.Losses,
+                RunMilliseconds = transaction.RunMilliseconds,
+                IndexedValues = { ClientTranslation.IndexedValuesOf(transaction.Puts()) },
             };
             WriteResponse written = await calls
                 .WriteAsync(write, cancellationToken, transaction.History)

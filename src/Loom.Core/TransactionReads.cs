@@ -39,8 +39,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     /// <summary>A read was tried, so what the function did may rest on a replica that is behind.</summary>
     public bool HasRead { get; private set; }
 
-    /// <summary>A read found its revision compacted. The run does not count, even if the function caught the error.</summary>
-    public bool IsCompacted { get; private set; }
+    /// <summary>A read found its revision compacted, or an index not yet built there. The run does not count.</summary>
+    public bool MustRepeat { get; private set; }
 
     /// <summary>A read has failed because no server responds. The next one would wait as long, and fail as well.</summary>
     public LoomException? Outage { get; private set; }
@@ -214,8 +214,29 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         };
     }
 
-    /// <summary>The commit holds only if these pairs are unchanged, and no key of the range was put since the reads.</summary>
-    public void Protect(KeyRange seen, IReadOnlyList<KeyValue> pairs, bool remembers = false)
+    /// <summary>Protects a whole range, so that later reads of its keys add no conditions. Any write to it is then a conflict.</summary>
+    public async ValueTask CoverAsync(ILoomStore source, KeyRange range)
+    {
+        lock (Gate)
+        {
+            if (Set.Covers(range.Start))
+            {
+                return;
+            }
+        }
+
+        ReadPosition stored = new([], 0, Task.CompletedTask) { IsSynchronous = source is ILoomLocalStore };
+        await ReadAsync(source, [new(range) { CountOnly = true }], stored).ConfigureAwait(false);
+        lock (Gate)
+        {
+            Set.Cover(range);
+        }
+    }
+
+    /// <summary>The revision of this run cannot serve it. The function runs again, even if it catches the error.</summary>
+    public void Repeat() => MustRepeat = true;
+
+    private void Protect(RangeMerge merge, RangeResult stored, bool remembers)
     {
         lock (Gate)
         {
@@ -223,8 +244,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             ThrowIfEnded();
             if (Set.Count <= ReadSet.MaxConditions)
             {
-                Set.AddRange(seen, pairs, Revision);
-                Set.Remember(remembers ? pairs : []);
+                Set.Add(merge.Seen(stored), stored.KeyValues, merge.CountSeen(stored), Revision);
+                Set.Remember(remembers ? stored.KeyValues : []);
             }
 
             if (Set.Count > ReadSet.MaxConditions)
@@ -303,12 +324,11 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         results ??= await FetchPinnedAsync(source, fetches, at).ConfigureAwait(false);
         for (int i = 0; i < results.Length; i++)
         {
-            if (!at.IsImplied)
-            {
-                bool remembers = source == store && store is not ILoomLocalStore && !fetches[i].KeysOnly;
-                Protect(merges[i].Seen(results[i]), results[i].KeyValues, remembers);
-            }
-
+            Protect(
+                merges[i],
+                results[i],
+                remembers: source == store && store is not ILoomLocalStore && !fetches[i].KeysOnly
+            );
             results[i] = merges[i].ResultOf(results[i], Revision);
         }
 
@@ -356,7 +376,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         }
         catch (LoomException exception) when (exception.Code == LoomErrorCode.Compacted)
         {
-            IsCompacted = true;
+            Repeat();
             throw;
         }
         catch (LoomException exception) when (exception is { IsTransient: true, Code: not LoomErrorCode.Overloaded })

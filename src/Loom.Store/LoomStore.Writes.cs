@@ -63,7 +63,7 @@ public sealed partial class LoomStore
         transaction.History?.ThrowIfEnded();
         if (transaction.IsReadOnly)
         {
-            ThrowIf(OperationChecks.CheckForm(transaction, Replica.Operations));
+            ThrowIf(OperationChecks.CheckForm(transaction));
             if (TransactionReads.Current is { } running)
             {
                 return await running.TransactAsync(this, transaction).ConfigureAwait(false);

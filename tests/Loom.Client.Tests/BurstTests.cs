@@ -119,25 +119,6 @@ internal sealed class BurstTests
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_page_is_whole_also_if_the_server_takes_few_operations_in_a_request()
-    {
-        await using TestServer server = await new TestServer("Loom:MaxTransactionOperations=16").StartAsync();
-        await using LoomClient client = server.Connect();
-        LoomMap<int, int> map = client.Map<int, int>(name);
-        LoomIndex<int, int, int> byValue = map.AddIndex("value", value => value);
-        for (int key = 0; key < 40; key++)
-        {
-            await map.PutAsync(key, key);
-        }
-
-        Assert.That(
-            (await byValue.All().ToPageAsync(50)).Items.Select(record => record.Key),
-            Is.EqualTo(Enumerable.Range(0, 40))
-        );
-    }
-
-    [Test]
-    [Category(Tier.Slow)]
     public async Task Puts_with_a_time_to_live_take_one_call_each_and_share_their_lease()
     {
         TestServer server = SharedCluster.Follower;

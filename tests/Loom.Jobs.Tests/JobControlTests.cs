@@ -153,9 +153,9 @@ internal sealed class JobControlTests
     }
 
     [Test]
-    public async Task Jobs_share_entries_within_the_limits_of_the_store([Values(128, 16)] int operations)
+    public async Task Jobs_share_entries()
     {
-        await using RunningQueue queue = new(new LoomOptions { MaxTransactionOperations = operations });
+        await using RunningQueue queue = new();
         for (int i = 0; i < 200; i++)
         {
             await queue.Jobs.EnqueuePlainAsync(i, new() { Delay = TimeSpan.FromHours(1) });

@@ -87,22 +87,15 @@ internal sealed class LoomStoreTests
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_setting_takes_ten_thousand_operations_in_a_transaction()
+    public async Task A_transaction_takes_tens_of_thousands_of_operations()
     {
-        await using LoomStore store = ImmediateNode.OpenStore(
-            out _,
-            new LoomOptions { MaxTransactionOperations = 10_000 }
-        );
+        await using LoomStore store = ImmediateNode.OpenStore();
         Operation[] puts = [.. Enumerable.Range(0, 10_000).Select(i => new PutOperation(BitConverter.GetBytes(i), A))];
         Compare[] missing = [.. Enumerable.Range(0, 10_000).Select(i => Missing(BitConverter.GetBytes(i)))];
         TransactionResult result = await store.TransactAsync(new Transaction(missing, puts, []));
         Assert.That(
             (result.Succeeded, result.Results.Count, store.Status.KeyCount),
             Is.EqualTo((true, 10_000, 10_000L))
-        );
-        Assert.That(
-            async () => await store.TransactAsync(new Transaction([], [.. puts, new PutOperation(B, B)], [])),
-            Refused(LoomErrorCode.TooManyOperations)
         );
 
         // One bound for all of a request: nested transactions would multiply.
@@ -137,7 +130,7 @@ internal sealed class LoomStoreTests
         Assert.That(
             async () =>
                 await store.TransactAsync(t =>
-                    Enumerable.Range(0, 129).Aggregate(t, (more, _) => more.AddRead(KeyRange.Single(A)))
+                    Enumerable.Range(0, 50_001).Aggregate(t, (more, _) => more.AddRead(KeyRange.Single(A)))
                 ),
             Refused(LoomErrorCode.TooManyOperations)
         );

@@ -2,7 +2,6 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
-using Loom.Store.Model;
 using Loom.Store.Replica;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -90,7 +89,8 @@ internal sealed class DataOperations(ResponseBudget responses)
         switch (write.WriteCase)
         {
             case StoreWrite.WriteOneofCase.Put:
-                PutResult put = await caller.PutAsync(RequestTranslation.Put(write.Put), CancellationToken.None);
+                Transaction alone = WithIndexedValues(new([], [RequestTranslation.Put(write.Put)], []), write);
+                PutResult put = await caller.PutAsync(alone.Puts()[0], CancellationToken.None);
                 Wire.KeyValue? previous = put.Previous is null ? null : ResponseTranslation.Pair(put.Previous);
                 return new()
                 {
@@ -150,7 +150,11 @@ internal sealed class DataOperations(ResponseBudget responses)
 
     private async ValueTask<WriteResponse> TransactAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
     {
-        Transaction transaction = TransactionOf(write.Txn, isWrite: true) with { Losses = Math.Max(0, write.Losses) };
+        Transaction transaction = WithIndexedValues(TransactionOf(write.Txn, isWrite: true), write) with
+        {
+            Losses = Math.Max(0, write.Losses),
+            RunMilliseconds = Math.Max(0, write.RunMilliseconds),
+        };
         if (write.Adds)
         {
             transaction = transaction.Success is [PutOperation put]
@@ -216,10 +220,22 @@ internal sealed class DataOperations(ResponseBudget responses)
         }
     }
 
-    /// <summary>The store checks the number of operations, and its message names the setting.</summary>
+    private static Transaction WithIndexedValues(Transaction transaction, StoreWrite write)
+    {
+        if (write.IndexedValues.Count == 0)
+        {
+            return transaction;
+        }
+
+        int next = 0;
+        return transaction.Puts().Count == write.IndexedValues.Count
+            ? transaction.WithPuts(put => put with { IndexedValues = write.IndexedValues[next++].Memory })
+            : throw Invalid("A write must have indexed values for each of its puts, or for none");
+    }
+
+    /// <summary>etcd's limit of operations does not hold here. The store checks its own.</summary>
     private static Transaction TransactionOf(Wire.TxnRequest request, bool isWrite) =>
-        RequestTranslation.Txn(request, OperationLimits.MaxOperations, empty: new ConflictOperation())
-            is var transaction
+        RequestTranslation.Txn(request, int.MaxValue, isLoomClient: true) is var transaction
         && transaction.IsReadOnly != isWrite
             ? transaction
             : throw Invalid("A transaction that can write must come as a write, and any other as a read");

@@ -28,6 +28,10 @@ internal static class ClientTranslation
             IgnoreLease = put.KeepLease,
         };
 
+    /// <summary>etcd's put has no field for them, so they travel beside it. Most writes have none, and send nothing.</summary>
+    public static IEnumerable<ByteString> IndexedValuesOf(List<PutOperation> puts) =>
+        puts.Exists(put => !put.IndexedValues.IsEmpty) ? puts.Select(put => Bytes(put.IndexedValues)) : [];
+
     public static Wire.DeleteRangeRequest Request(DeleteOperation delete) =>
         new()
         {
@@ -137,7 +141,10 @@ internal static class ClientTranslation
     private static Wire.Compare Condition(Compare compare)
     {
         // In etcd's API, a condition of an unknown kind holds.
-        if (compare.Target > CompareTarget.Lease || compare.Operator > CompareOperator.NotEqual)
+        if (
+            compare.Target is > CompareTarget.Lease and not Compare.CountTarget
+            || compare.Operator > CompareOperator.NotEqual
+        )
         {
             throw new LoomException(
                 LoomErrorCode.InvalidRequest,
@@ -154,7 +161,7 @@ internal static class ClientTranslation
         };
         switch (compare.Target)
         {
-            case CompareTarget.Version:
+            case CompareTarget.Version or Compare.CountTarget:
                 wire.Version = compare.Number;
                 break;
             case CompareTarget.Create:

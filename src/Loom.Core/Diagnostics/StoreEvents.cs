@@ -45,6 +45,10 @@ internal static class StoreEvents
     public static readonly EventId RecordLost = new(3037, nameof(RecordLost));
     public static readonly EventId RecordsRepaired = new(3038, nameof(RecordsRepaired));
     public static readonly EventId CopyKept = new(3040, nameof(CopyKept));
+    public static readonly EventId IndexBuilt = new(3045, nameof(IndexBuilt));
+    public static readonly EventId IndexNotBuilt = new(3046, nameof(IndexNotBuilt));
+    public static readonly EventId IndexHasDuplicates = new(3047, nameof(IndexHasDuplicates));
+    public static readonly EventId IndexWorkFailed = new(3048, nameof(IndexWorkFailed));
     public static readonly EventId DirectoryAwaited = new(3050, nameof(DirectoryAwaited));
     public static readonly EventId OpenFailed = new(3051, nameof(OpenFailed));
 }

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom;
 
 /// <summary>What <c>AddLoom</c> returns: extensions hang on to it.</summary>
-public sealed class LoomBuilder
+public sealed partial class LoomBuilder
 {
     internal LoomBuilder(IServiceCollection services, string? name = null) => (Services, Name) = (services, name);
 

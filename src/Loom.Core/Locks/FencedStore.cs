@@ -11,8 +11,6 @@ namespace Loom;
 /// <remarks>
 /// A refused write throws <see cref="FenceLostException"/> (not applied). A transaction whose own conditions do not
 /// hold is a response, as always: <see cref="TransactionResult.Succeeded"/> is false then.
-/// The fence takes one of a transaction's 128 conditions, and one of the 128 operations of its failure branch; a
-/// failure branch that writes counts with the longest of the other lists, as a nested transaction does.
 /// Nested transactions stand under the fence of the whole.
 /// </remarks>
 public sealed class FencedStore : ILoomKeys
@@ -117,6 +115,7 @@ public sealed class FencedStore : ILoomKeys
         {
             History = transaction.History,
             Losses = transaction.Losses,
+            RunMilliseconds = transaction.RunMilliseconds,
         };
         TransactionResult result = await SendAsync(fenced, readOnlyConsistency, cancellationToken)
             .ConfigureAwait(false);

@@ -95,8 +95,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.TooManyOperations,
             "too many operations",
-            "A transaction holds at most 128 operations by default.",
-            "Split the transaction, or raise --max-txn-ops (LoomOptions.MaxTransactionOperations) on every member."
+            "A transaction has more than 50,000 operations, or its function has read more than 10,000 separate keys. Through etcd's API, it holds 128 operations by default.",
+            "Split the transaction. For etcd's API, you can also raise --max-txn-ops (LoomOptions.MaxTransactionOperations) on every member."
         ),
         new(
             LoomErrorCode.DuplicateKey,
@@ -246,8 +246,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.UniqueViolation,
             "unique value taken",
-            "Another record of the map has this value of a unique index. Nothing was applied.",
-            "Choose another value, or change that record first. If that record does not have the value, call LoomIndex.RebuildAsync."
+            "Another record of the map has this value of a unique index.",
+            "Choose another value, or change that record in the same transaction."
         ),
         new(
             LoomErrorCode.Conflict,
@@ -264,14 +264,14 @@ internal static class ErrorTable
         new(
             LoomErrorCode.OutdatedMap,
             "outdated map",
-            "The store has what this process lacks: an index, the version of a record, or a member that an update cannot keep. Nothing was applied.",
-            "Run the version of the application that has the index, the version or the member. Remove an index that is no longer needed with LoomMap.DropIndexAsync."
+            "The store has what this writer lacks: an index of the map that the key belongs to, the version of a record, or a member that an update cannot keep.",
+            "Write through the application's own map, in a version that has the index, the version or the member. An operator corrects a record with `loom map put`. Only the store writes the keys under a map's `i/`."
         ),
         new(
             LoomErrorCode.IndexNotBuilt,
             "index not built",
-            "An index was added to a map that has records, or a writer has lacked it. No rebuild has ended since.",
-            "When all writers have the index, call LoomIndex.RebuildAsync and wait for the end."
+            "An index is new or has changed, and its build has not ended.",
+            "Register the map with AddMap, which builds its indexes, and try again later. For any other map, call LoomIndex.RebuildAsync."
         ),
         new(
             LoomErrorCode.JobAlreadyExists,
@@ -290,6 +290,12 @@ internal static class ErrorTable
             "overflow",
             "The sum of a counter and the amount does not fit into 64 bits. `IncrementAsync` throws it as an `OverflowException`.",
             "Add less, or put a smaller number first."
+        ),
+        new(
+            LoomErrorCode.RecordExists,
+            "record exists",
+            "An insert has found a record with its key. Nothing was applied.",
+            "Insert under another key, or replace the record with a put."
         ),
         new(
             LoomErrorCode.ImportRefused,

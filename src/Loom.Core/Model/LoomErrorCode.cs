@@ -230,6 +230,9 @@ public enum LoomErrorCode
     /// <summary>A sum does not fit into 64 bits. <c>IncrementAsync</c> throws <see cref="OverflowException"/> for it.</summary>
     Overflow = 1097,
 
+    /// <summary>An insert has found a record with its key. Nothing was applied.</summary>
+    RecordExists = 1098,
+
     /// <summary>A step of <c>loom import</c> does not fit what the cluster holds. Nothing of that step was applied.</summary>
     ImportRefused = 1100,
 

@@ -14,6 +14,10 @@ internal static class OperationChecks
         LoomErrorCode.InvalidRequest,
         "a put that adds needs a decimal number, and no lease"
     );
+    private static readonly RequestError NoIndexedValues = new(
+        LoomErrorCode.InvalidRequest,
+        "a put has values for indexes that cannot be read, or its key is no record of a map"
+    );
     private static readonly RequestError InvalidSort = new(LoomErrorCode.InvalidSort);
 
     public static RequestError? Check(RangeQuery query) =>
@@ -28,18 +32,21 @@ internal static class OperationChecks
                 : put.KeepLease && put.Lease != LeaseId.None ? LeaseProvided
                 : put.Adds && (put.KeepValue || put.Lease != LeaseId.None || StoredNumber.Read(put.Value.Span) is null)
                     ? NoAmount
+                : !put.IndexedValues.IsEmpty && !HasIndexedValues(put) ? NoIndexedValues
                 : null
             );
     }
 
     public static RequestError? Check(DeleteOperation delete) => CheckKey(delete.Range.Start);
 
-    public static RequestError? CheckForm(Transaction transaction, OperationLimits limits)
+    public static RequestError? CheckForm(Transaction transaction)
     {
-        int together = limits.Together;
-        RequestError? error = CheckOperations(transaction, limits.InList, OperationLimits.MaxNesting, ref together);
-        return error?.Code == LoomErrorCode.TooManyOperations ? TooMany(limits) : error;
+        int room = OperationLimits.MaxOperations;
+        return CheckOperations(transaction, OperationLimits.MaxNesting, ref room);
     }
+
+    private static bool HasIndexedValues(PutOperation put) =>
+        MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record && IndexedValues.Read(put.IndexedValues) is not null;
 
     private static RequestError? CheckKey(ReadOnlyMemory<byte> key) =>
         key.IsEmpty ? EmptyKey
@@ -55,27 +62,25 @@ internal static class OperationChecks
             )
         );
 
-    private static RequestError TooMany(OperationLimits limits) =>
+    private static RequestError TooMany() =>
         new(
             LoomErrorCode.TooManyOperations,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"a transaction has more than {limits.InList:N0} conditions or operations in one list, nested ones counted in, or {limits.Together:N0} in all. Split it, or raise LoomOptions.MaxTransactionOperations (--max-txn-ops), which may be {OperationLimits.MaxOperations:N0}"
+                $"a transaction has more than {OperationLimits.MaxOperations:N0} conditions and operations, or is nested more than {OperationLimits.MaxNesting} deep. Split it"
             )
         );
 
-    /// <summary>
-    /// A transaction uses up the longest of its three lists; what is nested in it shares the rest. Every operation uses
-    /// up what the whole request may hold.
-    /// </summary>
-    private static RequestError? CheckOperations(Transaction transaction, int budget, int nesting, ref int together)
+    /// <param name="transaction">The request, or a transaction inside it.</param>
+    /// <param name="nesting">How many levels may still follow.</param>
+    /// <param name="room">How many more conditions and operations the whole request may have.</param>
+    private static RequestError? CheckOperations(Transaction transaction, int nesting, ref int room)
     {
-        int used = Math.Max(transaction.Compares.Count, Math.Max(transaction.Success.Count, transaction.Failure.Count));
-        together -= transaction.Compares.Count + transaction.Success.Count + transaction.Failure.Count;
-        if (used > budget || together < 0 || (nesting == 0 && used > 0))
+        int used = transaction.Compares.Count + transaction.Success.Count + transaction.Failure.Count;
+        room -= used;
+        if (room < 0 || (nesting == 0 && used > 0))
         {
-            // Its text is the caller's, who knows the limits.
-            return new RequestError(LoomErrorCode.TooManyOperations, "");
+            return TooMany();
         }
 
         foreach (Compare compare in transaction.Compares.Each())
@@ -86,16 +91,11 @@ internal static class OperationChecks
             }
         }
 
-        return CheckBranch(transaction.Success, budget - used, nesting, ref together)
-            ?? CheckBranch(transaction.Failure, budget - used, nesting, ref together);
+        return CheckBranch(transaction.Success, nesting, ref room)
+            ?? CheckBranch(transaction.Failure, nesting, ref room);
     }
 
-    private static RequestError? CheckBranch(
-        IReadOnlyList<Operation> operations,
-        int budget,
-        int nesting,
-        ref int together
-    )
+    private static RequestError? CheckBranch(IReadOnlyList<Operation> operations, int nesting, ref int room)
     {
         foreach (Operation operation in operations.Each())
         {
@@ -104,7 +104,7 @@ internal static class OperationChecks
                 PutOperation put => Check(put),
                 DeleteOperation delete => Check(delete),
                 RangeOperation range => Check(range.Query),
-                NestedOperation nested => CheckOperations(nested.Transaction, budget, nesting - 1, ref together),
+                NestedOperation nested => CheckOperations(nested.Transaction, nesting - 1, ref room),
                 ConflictOperation => null,
                 _ => throw new ArgumentOutOfRangeException(nameof(operations)),
             };

@@ -33,6 +33,15 @@ public sealed record PutOperation : Operation
     /// <summary>The value is a number that is added to the stored one (<see cref="StoredNumber"/>). The key keeps its lease.</summary>
     internal bool Adds { get; init; }
 
+    /// <summary>
+    /// What the record of a map has in its indexes, as <see cref="Store.Model.IndexedValues.Write"/> gives it. The store
+    /// refuses a put without these into a map that has indexes.
+    /// </summary>
+    internal ReadOnlyMemory<byte> IndexedValues { get; init; }
+
+    /// <summary>It leaves the record as it is, and only replaces index entries.</summary>
+    internal bool OnlyReindexes => IndexedValues.Span is [(byte)IndexedWrite.Reindex, ..];
+
     /// <summary>What it writes depends on the stored record.</summary>
     internal bool ReadsRecord => KeepValue || KeepLease || Adds;
 
@@ -41,6 +50,7 @@ public sealed record PutOperation : Operation
         other is not null
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span)
+        && IndexedValues.Span.SequenceEqual(other.IndexedValues.Span)
         && (Lease, IncludePrevious, KeepValue, KeepLease, Adds)
             == (other.Lease, other.IncludePrevious, other.KeepValue, other.KeepLease, other.Adds);
 

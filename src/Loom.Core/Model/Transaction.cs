@@ -44,6 +44,39 @@ public sealed record Transaction
     /// </summary>
     internal int Losses { get; init; }
 
+    /// <summary>How long its caller took to build it. It counts only together with <see cref="Losses"/> (X5).</summary>
+    internal int RunMilliseconds { get; init; }
+
+    /// <summary>Its puts in both branches, nested ones too, in the order in which they stand.</summary>
+    internal List<PutOperation> Puts()
+    {
+        List<PutOperation> puts = [];
+        foreach (Operation operation in Success.Concat(Failure))
+        {
+            if (operation is PutOperation put)
+            {
+                puts.Add(put);
+            }
+            else if (operation is NestedOperation nested)
+            {
+                puts.AddRange(nested.Transaction.Puts());
+            }
+        }
+
+        return puts;
+    }
+
+    /// <summary>The same transaction with each put replaced. The function gets them in the order of <see cref="Puts"/>.</summary>
+    internal Transaction WithPuts(Func<PutOperation, PutOperation> replace)
+    {
+        return this with { Success = [.. Success.Select(Replace)], Failure = [.. Failure.Select(Replace)] };
+
+        Operation Replace(Operation operation) =>
+            operation is PutOperation put ? replace(put)
+            : operation is NestedOperation nested ? new NestedOperation(nested.Transaction.WithPuts(replace))
+            : operation;
+    }
+
     /// <summary>What it may put or delete, in either branch.</summary>
     internal List<KeyRange> Written()
     {

@@ -3,41 +3,22 @@ using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
-/// <summary>
-/// Turns what one run of a function has read and written into one transaction for the store (X1). The reads become its
-/// conditions. If there are too many for one list, they go into a nested guard, which refuses the transaction instead.
-/// </summary>
-internal sealed class Commit
+/// <summary>What one run of a function has read and written, as one transaction for the store. The reads become its conditions (X1).</summary>
+internal sealed class Commit(LoomTransaction run)
 {
-    /// <summary>Nested writes take their share of what the longest list of a transaction leaves, so this one stays short.</summary>
-    private const int MaxPlainConditions = 16;
-
-    private readonly IReadOnlyList<Operation> writes;
-    private readonly ReadSet reads;
-
-    /// <summary>The reads are the transaction's own conditions, and need no guard.</summary>
-    private readonly bool isPlain;
-
-    public Commit(LoomTransaction run)
-    {
-        reads = run.Reads.Set;
-        if (reads.Count > ReadSet.MaxConditions)
-        {
-            throw TransactionErrors.TooManyReads();
-        }
-
-        writes = LastWrites.Of(run.Reads.Writes);
-        isPlain = reads.Count <= Math.Max(MaxPlainConditions, writes.Count);
-        Leases = run.Leases;
-    }
+    private readonly IReadOnlyList<Operation> writes = LastWrites.Of(run.Reads.Writes);
+    private readonly ReadSet reads = run.Reads.Set;
 
     public bool IsEmpty => writes.Count == 0;
 
     /// <summary>The leases that its puts with a time to live still need, or null if it has no such put.</summary>
-    public PendingLeases? Leases { get; }
+    public PendingLeases? Leases => run.Leases;
+
+    /// <summary>The maps that it puts records into.</summary>
+    public IReadOnlyCollection<MapIndexes> Maps => run.Maps;
 
     /// <summary>A key that was read, for a message.</summary>
-    public string Subject => KeyText.Of(reads.Conditions[0].Range.Start);
+    public string Subject => reads.Conditions is [{ } first, ..] ? KeyText.Of(first.Range.Start) : "";
 
     /// <summary>
     /// The keys and ranges that it both reads and writes. Two commits that share one would conflict, so they take
@@ -45,29 +26,32 @@ internal sealed class Commit
     /// </summary>
     public List<string> Turns()
     {
-        List<KeyRange> written = new Transaction([], writes, []).Written();
+        List<KeyRange> written = new Transaction([], writes, []).Written().FindAll(static key => key.IsSingle);
         List<string> turns = new(1);
+        foreach (KeyRange key in written)
+        {
+            if (reads.RevisionOf(key) >= 0)
+            {
+                turns.Add(KeyText.Of(key.Start));
+            }
+        }
+
         foreach (Compare read in reads.Conditions)
         {
-            foreach (KeyRange key in written)
+            if (
+                read is { Range.IsSingle: false, Target: CompareTarget.Mod }
+                && written.Exists(key => Changes(key, read.Range))
+            )
             {
-                if (key.IsSingle && read.Range.Contains(key.Start.Span))
-                {
-                    turns.Add(KeyText.Of(read.Range.Start));
-                    break;
-                }
+                turns.Add(KeyText.Of(read.Range.Start));
             }
         }
 
         return turns.Count < 2 ? turns : [.. turns.Distinct().Order(StringComparer.Ordinal)];
     }
 
-    public Transaction ToTransaction() =>
-        isPlain ? new Transaction(reads.Conditions, writes, []) : new Transaction([], [.. writes, reads.Guard()], []);
+    public Transaction ToTransaction() => new(reads.Conditions, writes, []);
 
-    /// <summary>Whether the store has applied nothing, because a read has changed.</summary>
-    public bool IsConflict(TransactionResult result) => isPlain && !result.Succeeded;
-
-    /// <summary>Whether the store has refused the transaction because a read has changed.</summary>
-    public bool IsConflict(LoomException refusal) => !isPlain && refusal.Code == LoomErrorCode.Conflict;
+    private static bool Changes(KeyRange key, KeyRange read) =>
+        read.Contains(key.Start.Span) || MapKeys.MayDerive(key, read);
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Runtime.ExceptionServices;
 using Loom.Store.Model;
 using Loom.Store.Transactions;
 
@@ -40,6 +42,8 @@ internal readonly record struct CommitLoop(
         using Attempts attempts = new(Store, Timeout, ct) { IsFresh = IsFresh };
         bool hasTurns = Key is not null;
         int lostLeases = 0;
+        Backoff? indexWait = null;
+        using CommitTrace trace = new();
         if (Key is not null)
         {
             await attempts.QueueAsync(Key).ConfigureAwait(false);
@@ -49,10 +53,14 @@ internal readonly record struct CommitLoop(
         {
             StoreHistory history = Store.History;
             TransactionReads reads = new(Store, ct);
+            long began = Stopwatch.GetTimestamp();
+            trace.BeginRun();
             if (await TryBuildAsync(reads, function, attempts, ct).ConfigureAwait(false) is not { } commit)
             {
                 continue;
             }
+
+            trace.Built(commit);
 
             // Reads of one revision that is newer than the call need no check. So a reader wins against any writer.
             if (
@@ -76,7 +84,17 @@ internal readonly record struct CommitLoop(
                 }
             }
 
-            Transaction transaction = commit.ToTransaction() with { History = history, Losses = attempts.Losses };
+            Transaction transaction = commit.ToTransaction() with
+            {
+                History = history,
+                Losses = attempts.Losses,
+                RunMilliseconds = (int)Math.Min(Stopwatch.GetElapsedTime(began).TotalMilliseconds, int.MaxValue),
+            };
+            foreach (MapIndexes map in commit.Maps)
+            {
+                await map.RequireFitAsync(ct).ConfigureAwait(false);
+            }
+
             try
             {
                 if (commit.Leases is not null)
@@ -89,14 +107,16 @@ internal readonly record struct CommitLoop(
                 TransactionResult result = Send is null
                     ? await Store.TransactAsync(transaction, null, ct).ConfigureAwait(false)
                     : await Send(transaction, ct).ConfigureAwait(false);
-                if (!commit.IsConflict(result))
+                if (result.Succeeded)
                 {
                     return result;
                 }
             }
-            catch (LoomException refusal) when (commit.IsConflict(refusal))
+            catch (LoomException refusal) when (IndexRefusal.Is(refusal) && commit.Maps.Count > 0)
             {
-                // Nothing was applied, as after a condition that has failed.
+                indexWait ??= new Backoff(attempts.Left);
+                await ResolveAsync(commit, transaction, refusal, indexWait, ct).ConfigureAwait(false);
+                continue;
             }
             catch (LoomException refusal)
                 when (refusal.Code == LoomErrorCode.LeaseNotFound
@@ -123,7 +143,32 @@ internal readonly record struct CommitLoop(
 
             // A write's response came when this replica had applied it, and so all that was acknowledged before.
             attempts.IsFresh = true;
+            trace.Conflict();
             await attempts.LoseAsync(Key ?? commit.Subject).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns when the function should run again, and otherwise throws what the caller is to see.</summary>
+    private async ValueTask ResolveAsync(
+        Commit commit,
+        Transaction refused,
+        LoomException refusal,
+        Backoff backoff,
+        CancellationToken ct
+    )
+    {
+        bool mayWait = await backoff.WaitAsync(ct).ConfigureAwait(false);
+        foreach (MapIndexes map in commit.Maps)
+        {
+            await new IndexRefusal(Store, map, refused).ResolveAsync(refusal.Code, mayWait, ct).ConfigureAwait(false);
+        }
+
+        if (
+            !mayWait
+            || (refusal.Code == LoomErrorCode.OutdatedMap && IndexRefusal.BypassesMaps(refused) && backoff.Waits > 1)
+        )
+        {
+            ExceptionDispatchInfo.Throw(refusal);
         }
     }
 
@@ -144,11 +189,11 @@ internal readonly record struct CommitLoop(
         catch (Exception exception)
             when (exception is not OperationCanceledException
                 && reads is { HasRead: true, TriedToWrite: false }
-                && (reads.IsCompacted || !attempts.IsFresh)
+                && (reads.MustRepeat || !attempts.IsFresh)
             )
         {
             // No condition checks a decision against writing. If its reason still holds, the next run throws again.
-            if (!reads.IsCompacted)
+            if (!reads.MustRepeat)
             {
                 await attempts.RefreshAsync().ConfigureAwait(false);
                 return null;
@@ -167,7 +212,13 @@ internal readonly record struct CommitLoop(
             return null;
         }
 
-        if (!reads.IsCompacted)
+        // The function may have caught this error, and gone on with reads that are not protected.
+        if (reads.Set.Count > ReadSet.MaxConditions)
+        {
+            throw TransactionErrors.TooManyReads();
+        }
+
+        if (!reads.MustRepeat)
         {
             return new Commit(builder);
         }

@@ -1,40 +1,66 @@
+using System.Text.RegularExpressions;
+using Loom.Store.Model;
+
 namespace Loom.Store.Records;
 
-/// <summary>
-/// The entries of one index. The key of an entry is the indexed value, followed by the record's id unless the index is
-/// unique. Its value is the record's id, and its lease is the record's lease.
-/// </summary>
-/// <param name="Name">The name of the index.</param>
-/// <param name="Prefix">What the keys of all entries begin with.</param>
-/// <param name="IsUnique">Two records cannot have the same value.</param>
-/// <param name="Type">What the stored definition says about the form of the entries.</param>
-/// <param name="Select">The indexed values of a record as text.</param>
-internal sealed record IndexLayout<TValue>(
-    string Name,
-    string Prefix,
-    bool IsUnique,
-    string Type,
-    Func<TValue, IEnumerable<string>> Select
-)
+/// <summary>An index as this process has declared it.</summary>
+/// <param name="definition">What the store keeps about it.</param>
+/// <param name="valuesOfStored">Reads a stored record, and runs the selector on it.</param>
+internal sealed partial class IndexLayout(IndexDefinition definition, Func<KeyValue, IndexValues> valuesOfStored)
 {
-    public StoredIndex Stored(long build) => new(Name, Type, build);
+    public IndexDefinition Definition => definition;
 
-    public string[] EntriesOf(string id, TValue value) =>
-        [.. Select(value).Distinct().Select(text => Prefix + text + KeyFormat.Separator + (IsUnique ? "" : id))];
+    public string Name => definition.Name;
+
+    /// <inheritdoc cref="IndexDefinition.Id"/>
+    public string Id { get; } = definition.Id;
+
+    /// <summary>A query has met an entry that the selector does not give, so the whole index should be checked.</summary>
+    public bool IsSuspect { get; set; }
 
     /// <summary>
-    /// The entries of a stored record. The record may be older than the index, and make the selector throw. That must
-    /// not stop the write that mends it. Null: the selector has thrown.
+    /// The source text of a selector without what cannot change its result: white space, the name of a single parameter, and
+    /// the operator that forgives null. So <c>user => user.Email!</c> and <c>u => u.Email</c> are the same index.
     /// </summary>
-    public string[]? EntriesOfStored(string id, TValue value)
+    public static string Normalize(string? source)
+    {
+        string text = source ?? "";
+        string parameter = "";
+        if (Lambda().Match(text) is { Success: true } lambda)
+        {
+            parameter = lambda.Groups["parameter"].Value;
+            text = text[lambda.Length..];
+        }
+
+        return Token()
+            .Replace(text, token => token.Groups["ignored"].Success ? ""
+                : token.Groups["name"].Value == parameter && parameter != "" ? "_"
+                : token.Value);
+    }
+
+    /// <exception cref="LoomException">UnreadableRecord, also if the selector throws. OutdatedMap: it has a higher version.</exception>
+    public IndexValues ValuesOf(KeyValue record) => valuesOfStored(record);
+
+    /// <summary>Returns null if this process cannot read the record, or its selector throws.</summary>
+    public IndexValues? TryValuesOf(KeyValue record)
     {
         try
         {
-            return EntriesOf(id, value);
+            return valuesOfStored(record);
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (LoomException error) when (error.Code is LoomErrorCode.UnreadableRecord or LoomErrorCode.OutdatedMap)
         {
             return null;
         }
     }
+
+    [GeneratedRegex(@"^\s*(static\s+)?\(?\s*([\w.<>?\[\]]+\s+)?(?<parameter>\w+)\s*\)?\s*=>")]
+    private static partial Regex Lambda();
+
+    [GeneratedRegex(
+        """
+            "(\\.|[^"\\])*"|'(\\.|[^'\\])*'|(?<ignored>\s+|(?<=[\w)\]])!(?!=))|\.\s*\w+|(?<name>\w+)
+            """
+    )]
+    private static partial Regex Token();
 }

@@ -4,29 +4,54 @@ namespace Loom;
 
 /// <summary>
 /// The records of a map in the order of something in their values. Records with the same indexed value are in the order
-/// of their keys. Each write of the map changes the index in the same transaction. Safe from any thread.
+/// of their keys. The store changes the index together with each record, whichever caller writes or deletes it. Safe from
+/// any thread.
 /// </summary>
 /// <typeparam name="TBy">The indexed value: any type that can be a key, DateTime or decimal. Parts of a tuple may be null.</typeparam>
 /// <typeparam name="TKey">The key of the map.</typeparam>
 /// <typeparam name="TValue">The value of the map.</typeparam>
 public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TValue>
 {
-    private readonly Writer writer;
-
-    internal LoomIndex(Selection<TKey, TValue> source, KeyFormat format, Writer writer)
-        : base(source, format) => this.writer = writer;
+    internal LoomIndex(Selection<TKey, TValue> source, KeyFormat format)
+        : base(source, format) { }
 
     /// <summary>
-    /// Stores the definition of the index, deletes stale entries and adds missing ones, while others go on writing.
-    /// Call it once after you have added the index to a map that has records, when every writer has the index. From its
-    /// start on, other writers fail with OutdatedMap. It is safe to repeat.
+    /// Builds this index for the records that the map has, or corrects it, while others go on writing. It replaces a stored
+    /// index of the same name. A map that is registered with <c>AddMap</c> does this by itself. For any other, call it once
+    /// after you have added or changed an index. It is safe to repeat, and reads all records each time.
     /// </summary>
-    /// <returns>The number of entries that it deleted or wrote.</returns>
-    /// <exception cref="LoomException">
-    /// UniqueViolation: two records have the same value. UnreadableRecord. Mend the record that the message names, and
-    /// call again. The definition and the entries that were written until then stay. OutdatedMap: this object lacks a
-    /// stored index or the version of a record. IndexNotBuilt: the index was dropped meanwhile.
+    /// <remarks>From its start on, a map object that lacks the index cannot write, unless a host has declared that map.</remarks>
+    /// <returns>How many records it had to index. That is 0 if the index was right.</returns>
+    /// <exception cref="UniqueViolationException">
+    /// The index is unique, and stored records share values. The exception lists all of them. The index is built all the
+    /// same: queries find them all, and no further record can take such a value.
     /// </exception>
-    public Task<long> RebuildAsync(CancellationToken cancellationToken = default) =>
-        new IndexRepair<TKey, TValue>(Source.Map, Source.Index!, writer).RunAsync(cancellationToken);
+    /// <exception cref="LoomException">
+    /// UnreadableRecord, if a record cannot be read or the selector throws for it. Correct what the message names, and call
+    /// again. IndexNotBuilt, if the index was dropped meanwhile.
+    /// </exception>
+    public async Task<long> RebuildAsync(CancellationToken cancellationToken = default)
+    {
+        ILoomStore store = Source.Writer.Store;
+        IndexLayout index = Source.Index!;
+        Source.Writer.ThrowIfInTransaction();
+        IndexDefinitions definitions = new(store, Source.Map.Indexes);
+        IndexBuilder builder = new(store, Source.Map.Indexes, index);
+        await definitions.DefineAsync(index, cancellationToken).ConfigureAwait(false);
+        long indexed = await builder.BuildAsync(cancellationToken).ConfigureAwait(false);
+
+        // In a host, the old form stays while older processes use it.
+        if (!Source.Map.Indexes.IsDeclared)
+        {
+            await definitions
+                .DropAsync(stored => stored.Name == index.Name && stored.Id != index.Id, cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        return
+            index.Definition.IsUnique
+            && await builder.FindDuplicatesAsync(cancellationToken).ConfigureAwait(false) is { } duplicates
+            ? throw duplicates
+            : indexed;
+    }
 }

@@ -1,17 +1,24 @@
+using System.Runtime.CompilerServices;
+using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom;
 
 // The indexes and the version of a map.
-public sealed partial class LoomMap<TKey, TValue>
+public partial class LoomMap<TKey, TValue>
 {
     /// <summary>
-    /// Declares a secondary index, by which you can find and order records. Add all of them before the first write of this object, and 16 at most. If the map has records
-    /// already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/> once, before the first query.
+    /// Declares a secondary index, by which you can find and order records. Add all of them before the first write of this
+    /// object, and 16 at most. A map that is registered with <c>AddMap</c> builds a new or changed index by itself. For any
+    /// other map that has records already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/> once.
     /// </summary>
-    /// <param name="name">The name of the index in the store, without a slash. A changed index needs a new name.</param>
+    /// <param name="name">The name of the index, without a slash.</param>
     /// <param name="select">The indexed value. It must depend on the record alone. Null leaves the record out.</param>
-    /// <param name="unique">Refuse a write that gives two records the same value (UniqueViolation).</param>
+    /// <param name="unique">
+    /// Whether to refuse a write that gives two records the same value (<see cref="UniqueViolationException"/>). As in SQL,
+    /// a tuple with a null in it collides with nothing.
+    /// </param>
+    /// <param name="source">Leave it out. The compiler passes the selector's text, by which Loom notices a change of it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TBy"/> cannot be indexed.</exception>
     /// <example>
@@ -21,60 +28,63 @@ public sealed partial class LoomMap<TKey, TValue>
     /// LoomRecord&lt;long, string&gt;? ann = await byEmail.EqualTo("ann@example.com").FirstOrDefaultAsync();
     /// </code>
     /// </example>
-    public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(string name, Func<TValue, TBy?> select, bool unique = false)
+    public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(
+        string name,
+        Func<TValue, TBy?> select,
+        bool unique = false,
+        [CallerArgumentExpression(nameof(select))] string? source = null
+    )
     {
         ArgumentNullException.ThrowIfNull(select);
-        return AddListIndex<TBy>(name, value => [select(value)], unique);
+        return Add<TBy>(name, (_, value) => [select(value)], unique, source);
+    }
+
+    /// <summary>Declares an index whose selector also gets the record's key, for example to find records by its second part.</summary>
+    /// <inheritdoc cref="AddIndex{TBy}(string, Func{TValue, TBy}, bool, string)" path="/param|/exception"/>
+    public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(
+        string name,
+        Func<TKey, TValue, TBy?> select,
+        bool unique = false,
+        [CallerArgumentExpression(nameof(select))] string? source = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(select);
+        return Add<TBy>(name, (id, value) => [select(Layout.ReadKey(id), value)], unique, source);
     }
 
     /// <summary>
-    /// Adds an index with several values for a record, such as its tags. A query gives a record once for each of its
-    /// values in the range. A record may have 40 values in all its indexes together (TooManyOperations).
+    /// Declares an index with several values for a record, such as its tags. A query gives a record once for each of its
+    /// values in the range. The values of one record may have 60,000 bytes in all its indexes together.
     /// </summary>
-    /// <param name="name">The name of the index in the store, without a slash. A changed index needs a new name.</param>
+    /// <param name="name">The name of the index, without a slash.</param>
     /// <param name="select">The values. They must depend on the record alone. Nulls and repetitions are left out.</param>
-    /// <param name="unique">Refuse a write that gives two records a common value (UniqueViolation).</param>
+    /// <param name="unique">Whether to refuse a write that gives two records a common value (<see cref="UniqueViolationException"/>).</param>
+    /// <param name="source">Leave it out. The compiler passes the selector's text, by which Loom notices a change of it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TBy"/> cannot be indexed.</exception>
     public LoomIndex<TBy, TKey, TValue> AddListIndex<TBy>(
         string name,
         Func<TValue, IEnumerable<TBy?>?> select,
-        bool unique = false
+        bool unique = false,
+        [CallerArgumentExpression(nameof(select))] string? source = null
     )
     {
         ArgumentNullException.ThrowIfNull(select);
-        KeyFormat format = new(typeof(TBy), isIndexed: true);
-        IndexLayout<TValue> index = Layout.AddIndex(name, unique, format.Forms, value =>
-            (select(value) ?? []).Where(by => by is not null).Select(by => format.Write(by))
-        );
-        return new LoomIndex<TBy, TKey, TValue>(Source with { Index = index }, format, writer);
+        return Add<TBy>(name, (_, value) => select(value) ?? [], unique, source);
     }
 
     /// <summary>
-    /// Deletes the definition and all entries of an index in one transaction. From then on, writers need not have it.
-    /// Writers that still have it write entries for their records, so call this again when the last of them is gone.
+    /// Deletes an index with all its entries now. From then on, writers need not have it. A running host that still declares
+    /// it builds it again, so in a deployment use <see cref="RemoveIndex"/>.
     /// </summary>
     /// <param name="name">The name of the index. This object need not have it.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
-    /// <returns>Whether the store had the definition or an entry.</returns>
-    public async Task<bool> DropIndexAsync(string name, CancellationToken cancellationToken = default)
+    /// <returns>Whether the store had such an index.</returns>
+    public Task<bool> DropIndexAsync(string name, CancellationToken cancellationToken = default)
     {
-        string entries = Layout.PrefixOfIndex(name);
-        bool wasThere = false;
-        await writes
-            .DefineAsync(
-                async (seen, reader) =>
-                {
-                    wasThere =
-                        seen.Value.Find(name) is not null || await reader.HasAnyAsync(entries).ConfigureAwait(false);
-                    return wasThere
-                        ? [.. seen.Save(seen.Value.Without(name)), new DeleteOperation(KeyText.Prefix(entries))]
-                        : [];
-                },
-                cancellationToken
-            )
-            .ConfigureAwait(false);
-        return wasThere;
+        MapIndexes.CheckName(name);
+        writer.ThrowIfInTransaction();
+        return new IndexDefinitions(Store, Layout.Indexes).DropAsync(stored => stored.Name == name, cancellationToken);
     }
 
     /// <summary>
@@ -115,5 +125,32 @@ public sealed partial class LoomMap<TKey, TValue>
         ArgumentNullException.ThrowIfNull(serializer);
         ArgumentNullException.ThrowIfNull(downgrade);
         Layout.KeepWritingVersion(version, serializer, downgrade);
+    }
+
+    /// <summary>
+    /// Says that this version of the application has given up a unique index. Call it in the constructor of a map that you
+    /// register with <c>AddMap</c>. Loom drops the index when the last server that declares it has stopped.
+    /// </summary>
+    /// <remarks>
+    /// Without this call, a version that lacks a unique index cannot write the map, because it may have forgotten the index by
+    /// mistake. An index that is not unique needs no call: just stop adding it.
+    /// </remarks>
+    /// <param name="name">The name that the index had.</param>
+    protected void RemoveIndex(string name) => Layout.Indexes.Remove(name);
+
+    private LoomIndex<TBy, TKey, TValue> Add<TBy>(
+        string name,
+        Func<string, TValue, IEnumerable<TBy?>> select,
+        bool unique,
+        string? source
+    )
+    {
+        MapIndexes.CheckName(name);
+        KeyFormat format = new(typeof(TBy), isIndexed: true);
+        IndexLayout index = Layout.AddIndex(
+            new IndexDefinition(name, format.Forms, unique, IndexLayout.Normalize(source)),
+            (id, value) => select(id, value).Where(by => by is not null).Select(by => format.Write(by))
+        );
+        return new LoomIndex<TBy, TKey, TValue>(Source with { Index = index }, format);
     }
 }

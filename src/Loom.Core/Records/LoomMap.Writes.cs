@@ -1,7 +1,7 @@
 namespace Loom;
 
 // Writes of one record. Those inside a larger transaction are in LoomTransaction.
-public sealed partial class LoomMap<TKey, TValue>
+public partial class LoomMap<TKey, TValue>
 {
     /// <summary>Inserts or replaces a record, together with its index entries. It stays until it is deleted.</summary>
     /// <remarks>
@@ -9,9 +9,11 @@ public sealed partial class LoomMap<TKey, TValue>
     /// change a record and keep those, use <see cref="UpdateAsync"/>.
     /// </remarks>
     /// <returns>The revision of the write.</returns>
+    /// <exception cref="UniqueViolationException">Another record has one of its unique values. Nothing was applied.</exception>
     /// <exception cref="LoomException">
-    /// UniqueViolation. OutdatedMap. RequestTooLarge: more than 1.5 MiB by default. Conflict or Overloaded: other
-    /// writers of this key used up <see cref="LoomMapOptions.ContentionTimeout"/>. Nothing was applied in these cases.
+    /// OutdatedMap, if this object lacks a stored index. IndexNotBuilt, if it has one that still needs its build.
+    /// RequestTooLarge, above 1.5 MiB by default. Conflict or Overloaded, if other writers of this key have used up
+    /// <see cref="LoomMapOptions.ContentionTimeout"/>. Nothing was applied in these cases.
     /// </exception>
     public Task<Revision> PutAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
         writes.PutAsync(Layout.IdOf(key), value, LeaseId.None, cancellationToken);
@@ -35,8 +37,8 @@ public sealed partial class LoomMap<TKey, TValue>
         CancellationToken cancellationToken = default
     ) => writes.PutAsync(Layout.IdOf(key), value, timeToLive, cancellationToken);
 
-    /// <summary>Stores a record, without a time to live, only if it still has the revision at which you read it.</summary>
-    /// <remarks>This is an update, so the record keeps the JSON properties that your type does not know.</remarks>
+    /// <summary>Stores a record only if it still has the revision at which you read it.</summary>
+    /// <remarks>This is an update, so the record keeps its time to live, and the JSON properties that your type does not know.</remarks>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="expected">The revision that <see cref="GetRecordAsync"/> gave, or <c>default</c> if the key must not exist.</param>
@@ -48,7 +50,44 @@ public sealed partial class LoomMap<TKey, TValue>
         TValue value,
         Revision expected,
         CancellationToken cancellationToken = default
-    ) => writes.TryPutAsync(Layout.IdOf(key), value, expected, cancellationToken);
+    ) => writes.TryPutAsync(Layout.IdOf(key), value, expected, timeToLive: null, cancellationToken);
+
+    /// <summary>Stores a record with a new time to live (TTL), only if it still has the revision at which you read it.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="expected">The revision that <see cref="GetRecordAsync"/> gave, or <c>default</c> if the key must not exist.</param>
+    /// <param name="timeToLive">It counts from now. <see cref="Timeout.InfiniteTimeSpan"/> removes the time to live.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <returns>The new revision; null if the record has another revision, and nothing was applied.</returns>
+    public Task<Revision?> PutIfUnchangedAsync(
+        TKey key,
+        TValue value,
+        Revision expected,
+        TimeSpan timeToLive,
+        CancellationToken cancellationToken = default
+    ) => writes.TryPutAsync(Layout.IdOf(key), value, expected, timeToLive, cancellationToken);
+
+    /// <summary>Adds a new record. Unlike a put, it never replaces one.</summary>
+    /// <returns>The revision of the write.</returns>
+    /// <exception cref="UniqueViolationException">Another record has one of its unique values. Nothing was applied.</exception>
+    /// <exception cref="LoomException">RecordExists, if the map has this key. Nothing was applied.</exception>
+    /// <example>
+    /// <code>
+    /// LoomMap&lt;long, string&gt; names = store.Map&lt;long, string&gt;("names");
+    /// await names.InsertAsync(await store.NextIdAsync("ids/name"), "Ann");
+    /// </code>
+    /// </example>
+    public Task<Revision> InsertAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
+        InsertAsync(key, value, Timeout.InfiniteTimeSpan, cancellationToken);
+
+    /// <summary>Adds a new record that expires after its time to live (TTL). Unlike a put, it never replaces one.</summary>
+    /// <inheritdoc cref="InsertAsync(TKey, TValue, CancellationToken)" path="/returns|/exception"/>
+    public Task<Revision> InsertAsync(
+        TKey key,
+        TValue value,
+        TimeSpan timeToLive,
+        CancellationToken cancellationToken = default
+    ) => writes.InsertAsync(Layout.IdOf(key), value, timeToLive, cancellationToken);
 
     /// <summary>Changes a record atomically, and returns its new value. The record keeps its time to live.</summary>
     /// <remarks>It also keeps the JSON properties that your type does not know, or the call fails with OutdatedMap.</remarks>

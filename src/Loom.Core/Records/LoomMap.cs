@@ -5,25 +5,28 @@ using Loom.Store.Records;
 namespace Loom;
 
 /// <summary>
-/// Typed records in the order of their keys, with indexes. All that a map stores lies under its name and a slash. Making
-/// a map costs no call to the cluster, and it needs no disposing. Safe from any thread.
+/// Typed records in the order of their keys, with indexes, like a table. Derive a class that adds the indexes in its
+/// constructor, and register it with <see cref="LoomBuilder.AddMap{TMap}"/>. Making a map costs no call to the cluster, and it
+/// needs no disposing. Safe from any thread.
 /// </summary>
 /// <remarks>
-/// Writes are as durable and visible as those of <see cref="ILoomStore"/>, and have its errors. Each is one transaction
-/// with all its index entries. Every process must give a map the same serializer. A write fails with OutdatedMap if
-/// this object lacks a stored index. So does a read or write of a record of a higher version.
+/// Writes are as durable and visible as those of <see cref="ILoomStore"/>, and have its errors. Each changes the record and
+/// its index entries in one revision. Every process must give a map the same serializer. A write fails with OutdatedMap if
+/// this object lacks an index that it must have. So does a read or write of a record of a higher version.
 /// </remarks>
 /// <typeparam name="TKey">
 /// A string, an integer, an enum, bool, Guid, DateOnly, DateTimeOffset, or a flat tuple of up to seven of them. A
 /// DateTimeOffset is kept as UTC.
 /// </typeparam>
 /// <typeparam name="TValue">What the serializer can write and read. A value is never null.</typeparam>
-public sealed partial class LoomMap<
+public partial class LoomMap<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey,
     TValue
-> : LoomOrderedSet<TKey, TKey, TValue>
+> : LoomOrderedSet<TKey, TKey, TValue>, ILoomMap
     where TKey : notnull
 {
+    private const int KeysInRequest = 1000;
+
     private readonly Writer writer;
     private readonly MapWriter<TKey, TValue> writes;
 
@@ -33,24 +36,28 @@ public sealed partial class LoomMap<
         : this(store!, name, StoreJson.Of<TValue>(store?.JsonOptions), options) { }
 
     /// <summary>A map with a serializer of your choice, such as <see cref="LoomSerializer.MessagePack{T}"/>.</summary>
-    /// <exception cref="ArgumentException">A part of the name between slashes is empty, r or i.</exception>
+    /// <exception cref="ArgumentException">A part of the name between slashes is empty, r or i, or begins with a dot.</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TKey"/> cannot be a key.</exception>
     public LoomMap(ILoomStore store, string name, ILoomSerializer<TValue> serializer, LoomMapOptions? options = null)
         : this(Writer.Of(store), Describe(name, serializer, options ?? new LoomMapOptions())) { }
 
     private LoomMap(Writer writer, MapLayout<TKey, TValue> layout)
-        : base(new Selection<TKey, TValue>(new Reader(writer.Store), layout, null), layout.Keys)
+        : base(new Selection<TKey, TValue>(writer, layout, null), layout.Keys)
     {
         this.writer = writer;
         writes = new MapWriter<TKey, TValue>(layout, writer);
     }
 
-    /// <summary>The name of the map.</summary>
+    /// <inheritdoc/>
     public string Name => Layout.Name;
 
     internal MapLayout<TKey, TValue> Layout => Source.Map;
 
     internal ILoomStore Store => writer.Store;
+
+    MapIndexes ILoomMap.Indexes => Layout.Indexes;
+
+    ILoomStore ILoomMap.Store => Store;
 
     /// <summary>
     /// The same map with the same indexes, whose writes stand under a fence. They throw
@@ -120,6 +127,49 @@ public sealed partial class LoomMap<
             .Reader.GetAsync(Layout.KeyOf(id), consistency, cancellationToken)
             .ConfigureAwait(false);
         return pair is null ? default : Layout.ReadValue(id, pair);
+    }
+
+    /// <summary>Reads several values at one revision. The read is linearizable. Through a client it is one request for 1,000 keys.</summary>
+    /// <returns>The values by their keys. A key that the map lacks is left out.</returns>
+    /// <exception cref="LoomException">UnreadableRecord: a value is not of this type.</exception>
+    /// <example>
+    /// <code>
+    /// LoomMap&lt;long, string&gt; names = store.Map&lt;long, string&gt;("names");
+    /// IReadOnlyDictionary&lt;long, string&gt; found = await names.GetManyAsync([1, 2, 3]);
+    /// </code>
+    /// </example>
+    public async ValueTask<IReadOnlyDictionary<TKey, TValue>> GetManyAsync(
+        IEnumerable<TKey> keys,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        Reader reader = Source.Reader.Pinned();
+        ReadConsistency consistency = ReadConsistency.Linearizable with { Scope = [Layout.Indexes.Keys.Records] };
+        Revision at = default;
+        Dictionary<TKey, TValue> found = [];
+        foreach (TKey[] some in keys.Distinct().ToList().Chunk(KeysInRequest))
+        {
+            string[] ids = Array.ConvertAll(some, Layout.IdOf);
+            RangeQuery[] queries = Array.ConvertAll(ids, id => new RangeQuery(KeyRange.Single(Layout.KeyOf(id)))
+            {
+                Revision = at,
+            });
+            RangeResult[] read = await reader
+                .RangesAsync(queries, consistency, cancellationToken)
+                .ConfigureAwait(false);
+            at = at.Number > 0 ? at : read[0].Revision;
+            consistency = ReadConsistency.AtLeast(at);
+            for (int i = 0; i < some.Length; i++)
+            {
+                if (read[i].KeyValues is [{ } pair])
+                {
+                    found[some[i]] = Layout.ReadValue(ids[i], pair);
+                }
+            }
+        }
+
+        return found;
     }
 
     /// <summary>Streams the changes of all records, from now on.</summary>

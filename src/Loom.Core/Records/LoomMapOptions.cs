@@ -6,7 +6,7 @@ namespace Loom;
 public sealed class LoomMapOptions
 {
     /// <summary>
-    /// How long a write may wait behind other callers and try again after conflicts. Default 30 s; more than 0, at most
+    /// How long a write may wait behind other callers and try again after conflicts, and how long a call of a declared map waits for the build of an index. Default 30 s; more than 0, at most
     /// a day. It never ends an attempt that is under way.
     /// </summary>
     public TimeSpan ContentionTimeout { get; set; } = Attempts.DefaultTimeout;

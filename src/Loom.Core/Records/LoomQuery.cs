@@ -12,7 +12,7 @@ namespace Loom;
 /// Errors: <see cref="LoomErrorCode.Compacted"/> if the revision is compacted before the call or the last page ends:
 /// begin again. <see cref="LoomErrorCode.UnreadableRecord"/> names a record of another type, and
 /// <see cref="LoomErrorCode.OutdatedMap"/> one of a higher version. <see cref="LoomErrorCode.IndexNotBuilt"/>: the index
-/// needs <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/>.
+/// is new or has changed, and its build has not ended.
 /// </remarks>
 /// <example>
 /// <code>
@@ -38,6 +38,28 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     /// <summary>The same records, last first. Each step looks at all keys that are left, so keep the range small.</summary>
     public LoomQuery<TKey, TValue> Descending() => new(selection with { IsDescending = true });
 
+    /// <summary>
+    /// Keeps only the records whose value passes a test. Pages, counts, sums and deletes all come after it, so a page is full
+    /// although records were left out. The test runs in your process on each record of the range, so narrow that first.
+    /// </summary>
+    /// <example>
+    /// <code>
+    /// LoomMap&lt;long, string&gt; names = store.Map&lt;long, string&gt;("names");
+    /// LoomPage&lt;long, string&gt; page = await names.All().Where(name => name.Length > 3).ToPageAsync(limit: 20);
+    /// </code>
+    /// </example>
+    public LoomQuery<TKey, TValue> Where(Func<TValue, bool> predicate)
+    {
+        ArgumentNullException.ThrowIfNull(predicate);
+        Func<TValue, bool>? earlier = selection.Filter;
+        return new(
+            selection with
+            {
+                Filter = earlier is null ? predicate : value => earlier(value) && predicate(value),
+            }
+        );
+    }
+
     /// <summary>Returns the same query with another consistency, such as <see cref="ReadConsistency.Local"/>.</summary>
     public LoomQuery<TKey, TValue> WithConsistency(ReadConsistency consistency) =>
         new(selection with { Consistency = consistency });
@@ -54,7 +76,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
 
     /// <summary>
     /// Reads all records for <c>await foreach</c> or LINQ, at one revision. It holds about 8 MiB of them at a time, or 100
-    /// records of an index. LINQ's operators run in your process, so <c>Where</c> still reads the whole range.
+    /// records of an index. In a transaction, it sees the writes that were made before it began.
     /// </summary>
     public IAsyncEnumerator<LoomRecord<TKey, TValue>> GetAsyncEnumerator(
         CancellationToken cancellationToken = default
@@ -92,25 +114,32 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
             rest = rest with { At = before.Revision, Range = Scan.Behind(rest.Range, before.Key, rest.IsDescending) };
         }
 
-        RangeResult first = await rest.BeginAsync(rest.Query(limit + 1), cancellationToken).ConfigureAwait(false);
-        Revision at = first.Revision;
+        using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
+            .BeginAsync(rest, limit + 1, cancellationToken)
+            .ConfigureAwait(false);
         List<LoomRecord<TKey, TValue>> records = [];
         ReadOnlyMemory<byte> last = default;
         long held = 0;
-        await foreach (KeyValue[] pairs in rest.GroupsAsync(first, limit, cancellationToken).ConfigureAwait(false))
+        await foreach (KeyValue[] pairs in run.GroupsAsync(limit, cancellationToken).ConfigureAwait(false))
         {
             KeyValue?[]? stored = null;
             for (int i = 0; i < pairs.Length; i++)
             {
-                if (records.Count == limit || held >= MaxPageBytes)
+                // Without a filter, the pair behind a full page shows that there is a next one, and needs no reading.
+                bool isFull = records.Count == limit || held >= MaxPageBytes;
+                if (isFull && rest.Filter is null)
                 {
-                    return new(records, at, new PageCursor(at, last).Write());
+                    return PageWithMore();
                 }
 
-                // Not earlier: the pair behind a full page only shows that there is a next one.
-                stored ??= await rest.RecordsAsync(pairs, at, cancellationToken).ConfigureAwait(false);
-                if (rest.Read(pairs[i], stored[i]) is { } record)
+                stored ??= await run.FetchAsync(pairs, cancellationToken).ConfigureAwait(false);
+                if (run.Read(pairs[i], stored[i]) is { } record)
                 {
+                    if (isFull)
+                    {
+                        return PageWithMore();
+                    }
+
                     records.Add(record);
                     held += stored[i]!.Value.Length;
                 }
@@ -119,16 +148,33 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
             }
         }
 
-        return new(records, at, null);
+        return new(records, run.Revision, null);
+
+        LoomPage<TKey, TValue> PageWithMore() => new(records, run.Revision, new PageCursor(run.Revision, last).Write());
     }
 
-    /// <summary>Counts the records, without reading their values. On an index it counts the entries.</summary>
-    public async ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
-        (
-            await selection
-                .BeginAsync(selection.Query(0) with { CountOnly = true }, cancellationToken)
-                .ConfigureAwait(false)
-        ).TotalCount;
+    /// <summary>Counts the records. It reads their values only for <see cref="Where"/>. On an index it counts the entries.</summary>
+    public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
+        QueryRun<TKey, TValue>.CountAsync(selection, cancellationToken);
+
+    /// <summary>
+    /// Deletes all records of the query with their index entries, in one transaction. Inside a transaction's function, call
+    /// it on <c>t.Query(…)</c>.
+    /// </summary>
+    /// <remarks>
+    /// A range of keys may have a million records. With an index or a filter, each key is part of the request, and 1.5 MiB
+    /// hold about 25,000 of them.
+    /// </remarks>
+    /// <returns>How many records were deleted.</returns>
+    /// <exception cref="LoomException">RequestTooLarge or TooManyOperations. Nothing was applied, so delete smaller ranges.</exception>
+    /// <example>
+    /// <code>
+    /// LoomMap&lt;(long Article, int Number), string&gt; comments = store.Map&lt;(long, int), string&gt;("comments");
+    /// long deleted = await comments.WithLeadingParts(7).DeleteAsync();
+    /// </code>
+    /// </example>
+    public Task<long> DeleteAsync(CancellationToken cancellationToken = default) =>
+        QueryDelete.RunAsync(selection, cancellationToken);
 
     /// <summary>The sum over all records; zero if there are none. It reads every value.</summary>
     /// <exception cref="OverflowException">The sum does not fit into <typeparamref name="TNumber"/>.</exception>
@@ -183,18 +229,12 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         [EnumeratorCancellation] CancellationToken ct
     )
     {
-        RangeResult first = await selection.BeginAsync(selection.Query(expected), ct).ConfigureAwait(false);
-        await foreach (KeyValue[] pairs in selection.GroupsAsync(first, expected, ct).ConfigureAwait(false))
+        using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
+            .BeginAsync(selection, expected, ct)
+            .ConfigureAwait(false);
+        await foreach (LoomRecord<TKey, TValue> record in run.RecordsAsync(expected, ct).ConfigureAwait(false))
         {
-            KeyValue?[] stored = await selection.RecordsAsync(pairs, first.Revision, ct).ConfigureAwait(false);
-            for (int i = 0; i < pairs.Length; i++)
-            {
-                ct.ThrowIfCancellationRequested();
-                if (selection.Read(pairs[i], stored[i]) is { } record)
-                {
-                    yield return record;
-                }
-            }
+            yield return record;
         }
     }
 }

@@ -25,7 +25,7 @@ public static partial class LoomStoreExtensions
     /// <exception cref="OutcomeUnknownException">No response came. The transaction is applied once or not at all.</exception>
     /// <exception cref="LoomException">
     /// Conflict, if other processes came first for 30 s. Overloaded, if the call has waited 30 s behind callers of this
-    /// process. TooManyOperations, if the function has read more than 10,000 keys. Nothing was applied in these cases.
+    /// process. TooManyOperations, if the function has read more than 10,000 separate keys. Nothing was applied in these cases.
     /// </exception>
     /// <example>
     /// <code>

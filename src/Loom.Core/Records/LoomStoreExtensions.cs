@@ -10,7 +10,7 @@ namespace Loom;
 /// <remarks>
 /// A key is stored as its UTF-8 bytes. Text and bytes are stored as they are, and any other value as its JSON
 /// (<see cref="ILoomStore.JsonOptions"/>), so <c>loom get</c> and every etcd client can read it. Write the records of a
-/// <see cref="LoomMap{TKey, TValue}"/> only through that map, because these calls do not update its indexes.
+/// <see cref="LoomMap{TKey, TValue}"/> only through that map. If it has indexes, the store refuses any other put.
 /// </remarks>
 public static partial class LoomStoreExtensions
 {
@@ -18,7 +18,7 @@ public static partial class LoomStoreExtensions
     /// Returns a map: a named collection of typed records in the order of their keys, like a table. It can have secondary
     /// indexes. The call reads and writes nothing.
     /// </summary>
-    /// <remarks>Each call creates a new object, and indexes belong to that object. So create a map once, and keep it.</remarks>
+    /// <remarks>Each call creates a new object, and indexes belong to that object. So create a map once, and keep it. In a host, use <see cref="LoomBuilder.AddMap{TMap}"/> instead.</remarks>
     /// <exception cref="ArgumentException">A part of the name between slashes is empty, "r" or "i".</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TKey"/> cannot be a key.</exception>
     /// <example>

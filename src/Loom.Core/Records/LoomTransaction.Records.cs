@@ -82,13 +82,13 @@ public sealed partial class LoomTransaction
 
     /// <summary>Stores a value when the transaction commits. Text and bytes are stored as they are, and all else as JSON.</summary>
     /// <remarks>
-    /// If the function has read the key, the put keeps the JSON properties that your type does not know, so that an older
-    /// version of your application loses nothing of a newer one. Where it cannot, the commit fails with OutdatedMap. A put
-    /// of a key that the function has not read replaces the whole value.
+    /// If the function has read the key, the put is an update. It keeps the key's time to live, and the JSON properties that
+    /// your type does not know, so that an older version of your application loses nothing of a newer one. Where it cannot,
+    /// the commit fails with OutdatedMap. A put of a key that the function has not read replaces all of that.
     /// </remarks>
     /// <param name="key">The key.</param>
     /// <param name="value">The value. It is serialized now, so later changes of the object are not stored.</param>
-    /// <param name="lease">A lease whose end deletes the key. By default the key stays until it is deleted.</param>
+    /// <param name="lease">A lease whose end deletes the key.</param>
     /// <example>
     /// <code>
     /// await store.CommitAsync(t =>
@@ -98,40 +98,22 @@ public sealed partial class LoomTransaction
     /// });
     /// </code>
     /// </example>
-    public void Put<T>(string key, T value, LeaseId lease = default)
-    {
-        ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
-        byte[] name = KeyText.Bytes(key);
-        byte[] next = serializer.WriteRecord(value);
-        long basis = serializer is IKeepsUnknown ? BasisOf(name) : 0;
-        if (basis == 0)
-        {
-            Put(name, next, lease);
-            return;
-        }
+    public void Put<T>(string key, T value, LeaseId lease = default) => PutValue(key, value, Named(lease));
 
-        Plan(async reader =>
-        {
-            KeyValue? old = await reader.GetAsync(name).ConfigureAwait(false);
-            byte[] whole = Updates.Continues(basis, old) ? serializer.Keep(key, old.Value, next) : next;
-            return new PutOperation(name, whole) { Lease = lease };
-        });
-    }
-
-    /// <summary>Stores a value that expires, when the transaction commits. Its time to live (TTL) counts from the commit.</summary>
+    /// <summary>Stores a value that expires, when the transaction commits. Its time to live (TTL) counts from the commit. <see cref="Timeout.InfiniteTimeSpan"/> removes it.</summary>
     /// <inheritdoc cref="LoomStoreExtensions.PutAsync{T}(ILoomKeys, string, T, TimeSpan, CancellationToken)" path="/remarks"/>
-    public void Put<T>(string key, T value, TimeSpan timeToLive) => Put(key, value, LeaseFor("", timeToLive));
+    public void Put<T>(string key, T value, TimeSpan timeToLive) => PutValue(key, value, LeaseFor("", timeToLive));
 
     /// <summary>Stores a record of a map, with its index entries, when the transaction commits.</summary>
     /// <remarks>
-    /// The transaction reads the old record by itself, to find its index entries. If that ends in UniqueViolation or
-    /// OutdatedMap, the function's next read and the commit fail with that error. If your function has read the record,
-    /// the put keeps the JSON properties that your type does not know. Otherwise it replaces the whole record.
+    /// The store checks unique indexes at the commit, so two records can swap a value. If your function has read the record,
+    /// the put is an update: it keeps the time to live, and the JSON properties that your type does not know. Otherwise it
+    /// replaces all of that.
     /// </remarks>
     /// <param name="map">The map.</param>
     /// <param name="key">The key of the record.</param>
     /// <param name="value">The value. It is serialized now, so later changes of the object are not stored.</param>
-    /// <param name="lease">A lease whose end deletes the record. By default the record stays until it is deleted.</param>
+    /// <param name="lease">A lease whose end deletes the record.</param>
     public void Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
         TKey key,
@@ -141,13 +123,12 @@ public sealed partial class LoomTransaction
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
-        string id = map.Layout.IdOf(key);
-        Write(map.Layout, id, map.Layout.Prepare(id, value, BasisOf(map.Layout.KeyOf(id))), lease);
+        PutRecord(map.Layout, key, value, Named(lease));
     }
 
     /// <summary>
     /// Stores a record of a map that expires together with its index entries, when the transaction commits. Its time to
-    /// live (TTL) counts from the commit.
+    /// live (TTL) counts from the commit. <see cref="Timeout.InfiniteTimeSpan"/> removes it.
     /// </summary>
     /// <inheritdoc cref="LoomStoreExtensions.PutAsync{T}(ILoomKeys, string, T, TimeSpan, CancellationToken)" path="/remarks"/>
     public void Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
@@ -159,7 +140,30 @@ public sealed partial class LoomTransaction
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
-        Put(map, key, value, LeaseFor(map.Name, timeToLive));
+        PutRecord(map.Layout, key, value, LeaseFor(map.Name, timeToLive));
+    }
+
+    /// <summary>
+    /// Adds a new record to a map when the transaction commits. If the map has this key, the function's next read and the
+    /// commit fail with <see cref="LoomErrorCode.RecordExists"/>, and nothing is applied.
+    /// </summary>
+    /// <param name="map">The map.</param>
+    /// <param name="key">The key of the record.</param>
+    /// <param name="value">The value. It is serialized now, so later changes of the object are not stored.</param>
+    /// <param name="timeToLive">After this time from the commit, the record is deleted. By default it stays.</param>
+    public void Insert<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        LoomMap<TKey, TValue> map,
+        TKey key,
+        TValue value,
+        TimeSpan? timeToLive = null
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        string id = map.Layout.IdOf(key);
+        NewRecord next = map.Layout.Prepare(id, value);
+        LeaseId lease = LeaseFor(map.Name, timeToLive ?? Timeout.InfiniteTimeSpan);
+        Plan(reader => MapWrites.InsertAsync(map.Layout, reader, id, next, lease));
     }
 
     /// <inheritdoc cref="Delete(ReadOnlyMemory{byte})"/>
@@ -173,7 +177,7 @@ public sealed partial class LoomTransaction
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
-        Write(map.Layout, map.Layout.IdOf(key), null, LeaseId.None);
+        Write(map.Layout, map.Layout.IdOf(key), null, null);
     }
 
     /// <summary>Reads a value, and stores what a function makes of it. The key keeps its time to live.</summary>
@@ -199,7 +203,6 @@ public sealed partial class LoomTransaction
     /// the record. Its exception fails the whole transaction, also if you catch it.
     /// </param>
     /// <returns>The new value.</returns>
-    /// <exception cref="LoomException">UniqueViolation or OutdatedMap. The whole transaction fails with it.</exception>
     public Task<TValue?> UpdateAsync<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
         TKey key,
@@ -217,25 +220,45 @@ public sealed partial class LoomTransaction
     internal Task PlanAsync(Func<Reader, ValueTask<Operation>> write) =>
         Reads.PlanAsync<bool>(async at => (await write(Reader with { At = at }).ConfigureAwait(false), true)).AsTask();
 
-    private void Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, LeaseId lease) =>
-        Plan(async reader =>
-        {
-            if (map.IsPlain && await reader.GetAsync(map.CheckedKey).ConfigureAwait(false) is null)
-            {
-                KeyValue? old = next is { Basis: not 0 }
-                    ? await reader.GetAsync(map.KeyOf(id)).ConfigureAwait(false)
-                    : null;
-                return map.WriteOf(id, next, lease, old);
-            }
+    private void PutValue<T>(string key, T value, LeaseId? lease)
+    {
+        ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
+        byte[] name = KeyText.Bytes(key);
+        byte[] next = serializer.WriteRecord(value);
+        Put(name, next, lease, serializer is IKeepsUnknown ? old => serializer.Keep(key, old, next) : null);
+    }
 
-            SeenRecord<TKey, TValue> seen = await SeenRecord.ReadAsync(map, reader, id).ConfigureAwait(false);
-            return await seen.ReplaceAsync(next, lease).ConfigureAwait(false);
-        });
+    private void PutRecord<TKey, TValue>(MapLayout<TKey, TValue> map, TKey key, TValue value, LeaseId? lease)
+    {
+        string id = map.IdOf(key);
+        Write(map, id, map.Prepare(id, value, BasisOf(map.KeyOf(id))), lease);
+    }
+
+    private void Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, LeaseId? lease)
+    {
+        if (map.Version == 1 && next is not { Basis: not 0 } && WasAbsent(map.VersionKey))
+        {
+            NoteWrite(map.Indexes);
+            Add(map.WriteOf(id, next, lease));
+        }
+        else
+        {
+            Plan(reader => MapWrites.ReplaceAsync(map, reader, id, next, lease));
+        }
+    }
+
+    private bool WasAbsent(byte[] key)
+    {
+        lock (Reads.Gate)
+        {
+            return Reads.Set.RevisionOf(KeyRange.Single(key)) == 0;
+        }
+    }
 
     private void Plan(Func<Reader, ValueTask<Operation>> write) => _ = PlanAsync(write);
 
     /// <summary>The revision at which the function has read a key. It is 0 if a put of that key replaces it unseen.</summary>
-    private long BasisOf(byte[] key)
+    private long BasisOf(ReadOnlyMemory<byte> key)
     {
         lock (Reads.Gate)
         {

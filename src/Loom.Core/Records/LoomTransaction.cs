@@ -9,12 +9,14 @@ namespace Loom;
 /// but only if nothing that it has read has changed. Otherwise the function runs again with a new transaction.
 /// </summary>
 /// <remarks>
-/// A function may read up to 10,000 keys and ranges, and fails with <see cref="LoomErrorCode.TooManyOperations"/> beyond
-/// that. After the function has returned, every method throws <see cref="InvalidOperationException"/>. To abort the
+/// A transaction may have 50,000 operations and 1.5 MiB by default. Its function may read 10,000 separate keys, and ranges
+/// or queries with a million keys in all. After the function has returned, every method throws <see cref="InvalidOperationException"/>. To abort the
 /// transaction, throw an exception.
 /// </remarks>
 public sealed partial class LoomTransaction
 {
+    private List<MapIndexes>? maps;
+
     internal LoomTransaction(TransactionReads reads) => Reads = reads;
 
     internal TransactionReads Reads { get; }
@@ -25,14 +27,20 @@ public sealed partial class LoomTransaction
     /// <summary>The leases that its puts with a time to live need, or null if it has no such put.</summary>
     internal PendingLeases? Leases { get; private set; }
 
-    internal Reader Reader => new(Reads.Store, Reads);
+    /// <summary>An update has given its record a new value in a unique index.</summary>
+    internal bool TakesUniqueValue { get; set; }
+
+    /// <summary>The maps that it writes.</summary>
+    internal IReadOnlyCollection<MapIndexes> Maps => maps ?? (IReadOnlyCollection<MapIndexes>)[];
+
+    internal Reader Reader => new(Reads.Store, Reads) { Owner = this };
 
     /// <summary>Stores bytes under a key when the transaction commits.</summary>
     /// <param name="key">The key. It must not be empty.</param>
     /// <param name="value">The value. Do not change its bytes until the commit has returned.</param>
-    /// <param name="lease">A lease whose end deletes the key. By default the key stays until it is deleted.</param>
+    /// <param name="lease">A lease whose end deletes the key. By default, a key that the function has read keeps its time to live, and any other has none.</param>
     public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, LeaseId lease = default) =>
-        Add(new PutOperation(key, value) { Lease = lease });
+        Put(key, value, Named(lease), keep: null);
 
     /// <summary>Deletes a key when the transaction commits. A key that does not exist is no error.</summary>
     public void Delete(ReadOnlyMemory<byte> key) => Delete(KeyRange.Single(key));
@@ -81,13 +89,72 @@ public sealed partial class LoomTransaction
         }
     }
 
-    private LeaseId LeaseFor(string map, TimeSpan timeToLive)
+    internal void NoteWrite(MapIndexes map)
     {
+        lock (Reads.Gate)
+        {
+            maps ??= [];
+            if (!maps.Contains(map))
+            {
+                maps.Add(map);
+            }
+        }
+    }
+
+    /// <summary>The placeholder of a lease for this time, or no lease if the time is infinite.</summary>
+    internal LeaseId LeaseFor(string map, TimeSpan timeToLive)
+    {
+        if (timeToLive == Timeout.InfiniteTimeSpan)
+        {
+            return LeaseId.None;
+        }
+
         lock (Reads.Gate)
         {
             Reads.ThrowIfEnded();
             Leases ??= new PendingLeases();
             return Leases.Add(map, timeToLive);
+        }
+    }
+
+    private static LeaseId? Named(LeaseId lease) => lease == LeaseId.None ? null : lease;
+
+    /// <summary>Puts a plain key. If the function has read it, the put is an update.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The new bytes.</param>
+    /// <param name="lease">Its new lease. With null, an update keeps the one that it has.</param>
+    /// <param name="keep">Gets the stored bytes, and returns the new ones with what an update must keep of them.</param>
+    private void Put(
+        ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte> value,
+        LeaseId? lease,
+        Func<ReadOnlyMemory<byte>, byte[]>? keep
+    )
+    {
+        PutOperation put = new(key, value) { Lease = lease ?? LeaseId.None };
+        long basis = keep is not null || (lease is null && HadLease(key)) ? BasisOf(key) : 0;
+        if (basis == 0)
+        {
+            Add(put);
+            return;
+        }
+
+        Plan(async reader =>
+        {
+            KeyValue? old = await reader.GetAsync(key).ConfigureAwait(false);
+            return put with
+            {
+                Value = keep is not null && Updates.Continues(basis, old) ? keep(old.Value) : value,
+                KeepLease = lease is null && Updates.KeepsLease(basis, old),
+            };
+        });
+    }
+
+    private bool HadLease(ReadOnlyMemory<byte> key)
+    {
+        lock (Reads.Gate)
+        {
+            return Reads.Set.HadLease(KeyRange.Single(key));
         }
     }
 }

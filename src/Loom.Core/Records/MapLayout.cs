@@ -1,20 +1,19 @@
+using Loom.Store.Model;
+
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Where a map keeps what, and how it reads it. An <em>id</em> is a key of the map as text (<see cref="KeyFormat"/>).
-/// <c>NAME/r/id</c> is a record, and <c>NAME/i/INDEX/…</c> an entry of an index.
-/// No other map has a key directly under <c>NAME/</c>, so the definition lies there.
+/// How a map turns its typed keys and values into what the store keeps (<see cref="MapKeys"/>), and back. An <em>id</em> is
+/// a key of the map as text (<see cref="KeyFormat"/>).
 /// </summary>
 internal sealed class MapLayout<TKey, TValue>
 {
-    /// <summary>The operations on so many indexes fit into one transaction.</summary>
-    private const int MaxIndexes = 16;
-
     private readonly Lock gate = new();
-    private readonly List<IndexLayout<TValue>> indexes = [];
+
+    // In the order of the indexes. Each gets the id and the value of a record.
+    private readonly List<Func<string, TValue, IndexValues>> selectors = [];
     private readonly Func<string, TKey> readKey;
     private RecordFormat<TValue> format;
-    private volatile bool isWritten;
 
     public MapLayout(
         string name,
@@ -29,17 +28,20 @@ internal sealed class MapLayout<TKey, TValue>
         options.Check();
 
         // Otherwise the map 'a/r' would lie among the records of the map 'a'.
-        if (name.Split('/').Any(part => part is "" or "r" or "i"))
+        if (name.Split('/').Any(part => part is "" or "r" or "i" or ['.', ..]))
         {
             throw new ArgumentException(
-                $"'{name}' cannot be the name of a map. No part between slashes may be empty, 'r' or 'i'. Use a name such as 'shop/orders'.",
+                $"'{name}' cannot be the name of a map. No part between slashes may be empty, 'r' or 'i', or begin with a dot. Use a name such as 'shop/orders'.",
                 nameof(name)
             );
         }
 
-        (Name, Keys, format, RecordPrefix) = (name, keys, new(serializer), name + "/r/");
-        (DefinitionKey, CheckedKey) = (KeyText.Bytes(name + "/.definition"), KeyText.Bytes(name + "/.checked"));
-        Timeout = options.ContentionTimeout;
+        Name = name;
+        Keys = keys;
+        RecordPrefix = name + "/r/";
+        Indexes = new MapIndexes(name, options.ContentionTimeout, id => ReadKey(id)!);
+        VersionKey = Indexes.Keys.Version;
+        format = new(serializer);
         this.readKey = readKey;
     }
 
@@ -49,59 +51,40 @@ internal sealed class MapLayout<TKey, TValue>
 
     public KeyFormat Keys { get; }
 
-    public byte[] DefinitionKey { get; }
+    public MapIndexes Indexes { get; }
 
-    /// <summary>This key exists while the definition has an index or a version, so that no write may be blind.</summary>
-    public byte[] CheckedKey { get; }
+    /// <summary>This key exists once a record may have a version above 1. From then on, no write may be blind.</summary>
+    public byte[] VersionKey { get; }
 
     public int Version => format.Version;
 
-    /// <summary>This process has no reason to read before it writes. From now on it cannot get one.</summary>
-    public bool IsPlain => IndexesForWrite().Count == 0 && Version == 1;
+    /// <summary>A blind write has met <see cref="VersionKey"/>, so the next ones read first. It only saves attempts.</summary>
+    public bool HasVersions { get; set; }
 
-    /// <summary>A blind write has failed, so the next ones read first. It only saves attempts.</summary>
-    public bool WasChecked { get; set; }
-
-    public TimeSpan Timeout { get; }
-
-    /// <summary>The indexes that a write must keep. From now on none can be added.</summary>
-    public IReadOnlyList<IndexLayout<TValue>> IndexesForWrite()
+    /// <param name="definition">What the store will keep about it.</param>
+    /// <param name="select">Gets the id and the value of a record, and gives the indexed values as text.</param>
+    public IndexLayout AddIndex(IndexDefinition definition, Func<string, TValue, IEnumerable<string>> select)
     {
-        if (!isWritten)
-        {
-            lock (gate)
-            {
-                isWritten = true;
-            }
-        }
-
-        return indexes;
-    }
-
-    public IndexLayout<TValue> AddIndex(
-        string name,
-        bool isUnique,
-        string type,
-        Func<TValue, IEnumerable<string>> select
-    )
-    {
-        string prefix = PrefixOfIndex(name);
+        string indexId = definition.Id;
+        IndexLayout index = new(definition, OfStored);
         lock (gate)
         {
-            if (indexes.Exists(index => index.Name == name))
-            {
-                throw new ArgumentException($"The map '{Name}' has an index '{name}'. Use a new name.", nameof(name));
-            }
+            Indexes.Add(index);
+            selectors.Add(Of);
+        }
 
-            if (isWritten || indexes.Count == MaxIndexes)
-            {
-                throw new InvalidOperationException(
-                    $"The index '{name}' cannot be added to the map '{Name}'. Add all indexes before the first write, and {MaxIndexes} at most."
-                );
-            }
+        return index;
 
-            indexes.Add(new IndexLayout<TValue>(name, prefix, isUnique, isUnique ? "unique " + type : type, select));
-            return indexes[^1];
+        IndexValues Of(string id, TValue value) =>
+            new(indexId, [.. select(id, value).Distinct().Select(text => (ReadOnlyMemory<byte>)KeyText.Bytes(text))]);
+
+        IndexValues OfStored(KeyValue record)
+        {
+            string id = IdOf(record);
+            _ = ReadKey(id);
+            IndexValues values = Select(definition.Name, Of, id, ReadValue(id, record));
+            RequireSmall(id, [values]);
+            return values;
         }
     }
 
@@ -109,7 +92,7 @@ internal sealed class MapLayout<TKey, TValue>
     {
         lock (gate)
         {
-            if (isWritten || Version != 1)
+            if (Indexes.IsFixed || Version != 1)
             {
                 throw new InvalidOperationException(
                     $"The version of the map '{Name}' cannot be set. Set it once, before the first write."
@@ -124,7 +107,7 @@ internal sealed class MapLayout<TKey, TValue>
     {
         lock (gate)
         {
-            if (isWritten || version >= Version || format.Older is not null)
+            if (Indexes.IsFixed || version >= Version || format.Older is not null)
             {
                 throw new InvalidOperationException(
                     $"The map '{Name}' cannot keep writing version {version}. Call SetVersion with a higher version first. Then call KeepWritingVersion once, before the first write."
@@ -135,30 +118,64 @@ internal sealed class MapLayout<TKey, TValue>
         }
     }
 
-    public string PrefixOfIndex(string name)
+    /// <summary>Takes all that a write needs from a value, so that the caller may change the object afterwards.</summary>
+    public NewRecord Prepare(string id, TValue value, long basis = 0)
     {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        return name.Contains('/', StringComparison.Ordinal)
-            ? throw new ArgumentException(
-                $"'{name}' cannot be the name of an index of the map '{Name}'. Use a name without a slash.",
-                nameof(name)
-            )
-            : $"{Name}/i/{name}/";
+        byte[] bytes = format.Serializer.WriteRecord(value);
+        if (Indexes.All.Count == 0)
+        {
+            return new(bytes, [], basis);
+        }
+
+        IndexValues[] indexed = [.. Selectors().Select(select => select(id, value))];
+        RequireSmall(id, indexed);
+        return new(bytes, indexed, basis);
     }
 
-    /// <summary>Takes all that a write needs from a value, so that the caller may change the object afterwards.</summary>
-    public NewRecord Prepare(string id, TValue value, long basis = 0) =>
-        new(
-            format.Serializer.WriteRecord(value),
-            [.. IndexesForWrite().Select(index => index.EntriesOf(id, value))],
-            basis
-        );
+    /// <summary>What a value that was read from the store has in an index.</summary>
+    /// <exception cref="LoomException">UnreadableRecord: the selector has thrown.</exception>
+    public IndexValues ValuesIn(IndexLayout index, string id, TValue value) =>
+        Select(index.Name, SelectorOf(index), id, value);
 
-    /// <summary>The write of the record alone. Null deletes it. A blind write has not read the old record.</summary>
-    public Operation WriteOf(string id, NewRecord? next, LeaseId lease, KeyValue? old = null) =>
-        next is null
+    /// <summary>What a stored value has in the unique indexes. It has none if a selector throws, so that an update can mend it.</summary>
+    public IndexValues[] UniqueValuesOf(string id, TValue value)
+    {
+        try
+        {
+            return
+            [
+                .. Indexes.All.Where(index => index.Definition.IsUnique).Select(index => ValuesIn(index, id, value)),
+            ];
+        }
+        catch (LoomException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>The write of a record.</summary>
+    /// <param name="id">The record.</param>
+    /// <param name="next">Its new value, or null to delete it.</param>
+    /// <param name="lease">Its new lease. Null keeps the one that it has, if the write continues the stored record.</param>
+    /// <param name="old">The stored record, if the writer has read it.</param>
+    /// <exception cref="LoomException">OutdatedMap: the stored record has a higher version.</exception>
+    public Operation WriteOf(string id, NewRecord? next, LeaseId? lease, KeyValue? old = null)
+    {
+        _ = Indexes.All;
+        if (old is not null && RecordVersion.Split(old.Value).Version is var stored && stored > Version)
+        {
+            throw TypedErrors.NewerRecord(RecordPrefix + id, stored, Version);
+        }
+
+        return next is null
             ? new DeleteOperation(KeyRange.Single(KeyOf(id)))
-            : new PutOperation(KeyOf(id), format.Write(RecordPrefix + id, next, old)) { Lease = lease };
+            : new PutOperation(KeyOf(id), format.Write(RecordPrefix + id, next, old))
+            {
+                Lease = lease ?? LeaseId.None,
+                KeepLease = lease is null && Updates.KeepsLease(next.Basis, old),
+                IndexedValues = Indexes.Carry(next.Indexed),
+            };
+    }
 
     public string IdOf(TKey key) => Keys.Write(key);
 
@@ -179,4 +196,41 @@ internal sealed class MapLayout<TKey, TValue>
     }
 
     public TValue ReadValue(string id, KeyValue record) => format.Read(RecordPrefix + id, record.Value);
+
+    /// <summary>The lock waits for an index that is being added just as the list is fixed.</summary>
+    private List<Func<string, TValue, IndexValues>> Selectors()
+    {
+        lock (gate)
+        {
+            return selectors;
+        }
+    }
+
+    private Func<string, TValue, IndexValues> SelectorOf(IndexLayout index)
+    {
+        lock (gate)
+        {
+            return selectors[Indexes.PositionOf(index)];
+        }
+    }
+
+    private IndexValues Select(string index, Func<string, TValue, IndexValues> select, string id, TValue value)
+    {
+        try
+        {
+            return select(id, value);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            throw IndexErrors.SelectorThrew(index, RecordPrefix + id, exception);
+        }
+    }
+
+    private void RequireSmall(string id, IndexValues[] values)
+    {
+        if (IndexedValues.ListBytes(values) is > IndexedValues.MaxListBytes and var bytes)
+        {
+            throw IndexErrors.TooLarge(RecordPrefix + id, bytes);
+        }
+    }
 }

@@ -5,10 +5,10 @@ namespace Loom.Store.Records;
 /// <summary>The writes of a map that are a transaction of their own.</summary>
 internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer)
 {
-    private readonly Writer writer = writer with { Timeout = map.Timeout };
+    private readonly Writer writer = writer with { Timeout = map.Indexes.Timeout };
 
-    /// <summary>A write needs no look at the old record while the map has neither an index nor a version.</summary>
-    private bool IsBlind => map.IsPlain && !map.WasChecked;
+    /// <summary>A write needs no look at the old record while no record of the map has a version.</summary>
+    private bool IsBlind => map.Version == 1 && !map.HasVersions;
 
     public async Task<Revision> PutAsync(string id, TValue value, LeaseId lease, CancellationToken ct)
     {
@@ -26,11 +26,40 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             .ConfigureAwait(false);
     }
 
-    public async Task<Revision?> TryPutAsync(string id, TValue value, Revision expected, CancellationToken ct)
+    public async Task<Revision> InsertAsync(string id, TValue value, TimeSpan timeToLive, CancellationToken ct)
+    {
+        NewRecord next = map.Prepare(id, value);
+        return await CommitAsync(
+                id,
+                t => MapWrites.InsertAsync(map, t.Reader, id, next, t.LeaseFor(map.Name, timeToLive))!,
+                ct
+            )
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Without a time to live, the record keeps the one that it has.</summary>
+    public async Task<Revision?> TryPutAsync(
+        string id,
+        TValue value,
+        Revision expected,
+        TimeSpan? timeToLive,
+        CancellationToken ct
+    )
     {
         NewRecord next = map.Prepare(id, value, expected.Number);
-        (long old, Revision at) = await ReplaceAsync(id, next, LeaseId.None, expected, ct).ConfigureAwait(false);
-        return old == expected.Number ? at : null;
+        bool isUnchanged = false;
+        Revision at = await CommitAsync(id, PutIfUnchangedAsync, ct).ConfigureAwait(false);
+        return isUnchanged ? at : null;
+
+        async ValueTask<Operation?> PutIfUnchangedAsync(LoomTransaction t)
+        {
+            LeaseId? lease = timeToLive is { } time ? t.LeaseFor(map.Name, time) : null;
+            KeyValue? old = await MapWrites.ReadOldAsync(t.Reader, map.KeyOf(id)).ConfigureAwait(false);
+            isUnchanged = (old?.ModRevision ?? default) == expected;
+            return isUnchanged
+                ? await MapWrites.AfterAsync(map, t.Reader, id, next, lease, old).ConfigureAwait(false)
+                : null;
+        }
     }
 
     public async Task<TValue?> UpdateAsync(string id, Func<TValue?, TValue?> update, CancellationToken ct)
@@ -47,8 +76,8 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         if (IsBlind)
         {
             Transaction delete = new(
-                [Missing(map.CheckedKey), Exists(map.KeyOf(id))],
-                [map.WriteOf(id, null, LeaseId.None)],
+                [Missing(map.VersionKey), Exists(map.KeyOf(id))],
+                [map.WriteOf(id, null, null)],
                 []
             );
             if ((await writer.Keys.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded)
@@ -56,32 +85,23 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
                 return true;
             }
 
-            // This store has applied the attempt, and a definition is never deleted. Without one, the record was missing.
-            if (await writer.Store.GetAsync(map.DefinitionKey, ReadConsistency.Local, ct).ConfigureAwait(false) is null)
+            // This store has applied the attempt, and the mark of versions stays. Without one, the record was missing.
+            if (await writer.Store.GetAsync(map.VersionKey, ReadConsistency.Local, ct).ConfigureAwait(false) is null)
             {
                 return false;
             }
+
+            map.HasVersions = true;
         }
 
-        return (await ReplaceAsync(id, null, LeaseId.None, null, ct).ConfigureAwait(false)).Old != 0;
-    }
+        KeyValue? old = null;
+        await CommitAsync(id, DeleteReadAsync, ct).ConfigureAwait(false);
+        return old is not null;
 
-    /// <summary>Changes the definition of the map. The decision is empty if there is nothing to write.</summary>
-    public async Task DefineAsync(
-        Func<SeenDefinition<TKey, TValue>, Reader, ValueTask<Operation[]>> decide,
-        CancellationToken ct
-    )
-    {
-        await writer.Store.ReadBarrierAsync(ct).ConfigureAwait(false);
-        await (writer.Loop with { IsFresh = true }).RunAsync(DefineInAsync, ct).ConfigureAwait(false);
-
-        async ValueTask DefineInAsync(LoomTransaction t)
+        async ValueTask<Operation?> DeleteReadAsync(LoomTransaction t)
         {
-            KeyValue? stored = await t.GetAsync(map.DefinitionKey).ConfigureAwait(false);
-            SeenDefinition<TKey, TValue> seen = await SeenDefinition
-                .OfAsync(map, t.Reader, stored)
-                .ConfigureAwait(false);
-            Array.ForEach(await decide(seen, t.Reader).ConfigureAwait(false), write => t.Add(write));
+            old = await MapWrites.ReadOldAsync(t.Reader, map.KeyOf(id)).ConfigureAwait(false);
+            return map.WriteOf(id, null, null, old);
         }
     }
 
@@ -89,41 +109,42 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     {
         if (IsBlind)
         {
-            Transaction put = new([Missing(map.CheckedKey)], [map.WriteOf(id, next, lease)], []);
-            if (await writer.Keys.TransactAsync(put, ct).ConfigureAwait(false) is { Succeeded: true } result)
+            await map.Indexes.RequireFitAsync(ct).ConfigureAwait(false);
+            Transaction put = new([Missing(map.VersionKey)], [map.WriteOf(id, next, lease)], []);
+            try
             {
-                return result.Revision;
-            }
+                if (await writer.Keys.TransactAsync(put, ct).ConfigureAwait(false) is { Succeeded: true } result)
+                {
+                    return result.Revision;
+                }
 
-            map.WasChecked = true;
+                map.HasVersions = true;
+            }
+            catch (LoomException refusal) when (IndexRefusal.Is(refusal))
+            {
+                // Nothing was applied. The commit below finds out why, and mends what it can.
+            }
         }
 
-        return (await ReplaceAsync(id, next, lease, null, ct).ConfigureAwait(false)).At;
+        return await CommitAsync(id, t => MapWrites.ReplaceAsync(map, t.Reader, id, next, lease)!, ct)
+            .ConfigureAwait(false);
     }
 
-    /// <summary>Puts or deletes a record with its index entries, unless it has another revision than the expected one.</summary>
-    /// <returns>The revision that the record had (0: it was missing), and that of the write.</returns>
-    private async ValueTask<(long Old, Revision At)> ReplaceAsync(
+    /// <summary>Commits the write that a function builds, if it builds one.</summary>
+    private async Task<Revision> CommitAsync(
         string id,
-        NewRecord? next,
-        LeaseId lease,
-        Revision? expected,
+        Func<LoomTransaction, ValueTask<Operation?>> build,
         CancellationToken ct
     )
     {
-        long old = 0;
-        TransactionResult result = await (writer.Loop with { Key = map.RecordPrefix + id })
-            .RunAsync(ReplaceInAsync, ct)
-            .ConfigureAwait(false);
-        return (old, result.Revision);
+        CommitLoop loop = writer.Loop with { Key = map.RecordPrefix + id };
+        return (await loop.RunAsync(AddAsync, ct).ConfigureAwait(false)).Revision;
 
-        async ValueTask ReplaceInAsync(LoomTransaction t)
+        async ValueTask AddAsync(LoomTransaction t)
         {
-            SeenRecord<TKey, TValue> seen = await SeenRecord.ReadAsync(map, t.Reader, id).ConfigureAwait(false);
-            old = seen.Revision;
-            if (expected is null || expected.Value.Number == old)
+            if (await build(t).ConfigureAwait(false) is { } write)
             {
-                t.Add(await seen.ReplaceAsync(next, lease).ConfigureAwait(false));
+                t.Add(write);
             }
         }
     }

@@ -43,7 +43,9 @@ internal sealed class PendingLeases
                 .ConfigureAwait(false);
         }
 
-        return Replace(transaction);
+        return transaction.WithPuts(put =>
+            taken.TryGetValue(put.Lease, out LeaseId lease) ? put with { Lease = lease } : put
+        );
     }
 
     /// <summary>One of the leases was revoked or has ended, so the next run must get new ones.</summary>
@@ -54,19 +56,4 @@ internal sealed class PendingLeases
             SharedLeases.Forget(store, lease);
         }
     }
-
-    private Transaction Replace(Transaction transaction) =>
-        transaction with
-        {
-            Success = [.. transaction.Success.Select(Replace)],
-        };
-
-    private Operation Replace(Operation operation) =>
-        operation switch
-        {
-            PutOperation put => taken.TryGetValue(put.Lease, out LeaseId lease) ? put with { Lease = lease } : put,
-            NestedOperation nested => new NestedOperation(Replace(nested.Transaction)),
-            DeleteOperation or RangeOperation or ConflictOperation => operation,
-            _ => throw new ArgumentException($"unknown operation {operation.GetType().Name}", nameof(operation)),
-        };
 }

@@ -8,6 +8,36 @@ namespace Loom.Store.Records;
 /// <param name="At">For the reads of a write in a transaction: the place of that write.</param>
 internal readonly record struct Reader(ILoomStore Store, TransactionReads? Transaction = null, ReadPosition? At = null)
 {
+    /// <summary>The transaction as its function has it, if this reader came from there.</summary>
+    public LoomTransaction? Owner { get; init; }
+
+    /// <summary>Inside a transaction, a reader that sees the writes made so far, and no later ones.</summary>
+    public Reader Pinned() =>
+        (Transaction ?? TransactionReads.Current) is { } run
+            ? this with
+            {
+                Transaction = run,
+                At = At ?? run.Begin(Store),
+            }
+            : this;
+
+    /// <summary>A pinned reader that sees only what is stored.</summary>
+    public Reader BeforeOwnWrites() => At is null ? this : this with { At = At with { Count = 0 } };
+
+    /// <summary>The writes to a range that a pinned reader sees at a revision. Call it after a read, which has waited for them.</summary>
+    public Operation[] OwnWritesAt(KeyRange range, Revision at)
+    {
+        if (Transaction is not { } run || at.Number != run.Revision)
+        {
+            return [];
+        }
+
+        lock (run.Gate)
+        {
+            return OwnWrites.Within(range, At!);
+        }
+    }
+
     /// <summary>Reads the replica in this process.</summary>
     /// <exception cref="InvalidOperationException">The store is a client.</exception>
     public KeyValue? GetNow(ReadOnlyMemory<byte> key) =>
@@ -48,12 +78,10 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
         return Array.ConvertAll(await RangesAsync(queries, ReadConsistency.Local, ct).ConfigureAwait(false), FirstOf);
     }
 
-    /// <summary>Whether a key has this prefix, in a transaction.</summary>
-    public async ValueTask<bool> HasAnyAsync(string prefix) =>
+    /// <summary>Whether a range has a key, in a transaction.</summary>
+    public async ValueTask<bool> HasAnyAsync(KeyRange range) =>
         FirstOf(
-            await Transaction!
-                .RangeAsync(Store, new(KeyText.Prefix(prefix)) { Limit = 1, KeysOnly = true }, At)
-                .ConfigureAwait(false)
+            await Transaction!.RangeAsync(Store, new(range) { Limit = 1, KeysOnly = true }, At).ConfigureAwait(false)
         )
             is not null;
 

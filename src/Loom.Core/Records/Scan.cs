@@ -19,6 +19,7 @@ internal static class Scan
         [EnumeratorCancellation] CancellationToken ct
     )
     {
+        reader = reader.Pinned();
         Model.StoreHistory history = reader.Store.History;
         for (RangeQuery? next = query; next is not null; )
         {
@@ -29,9 +30,7 @@ internal static class Scan
                 yield return pair;
             }
 
-            // A transaction fetches no more keys at a time than it could protect.
             next = After(next, step);
-            next = reader.Transaction is null || next is null ? next : next with { Limit = query.Limit };
         }
     }
 

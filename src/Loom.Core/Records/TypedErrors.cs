@@ -5,18 +5,16 @@ namespace Loom.Store.Records;
 /// <summary>Faults of typed records: code, cause, outcome, fix, in that order.</summary>
 internal static class TypedErrors
 {
-    public static LoomException Taken(string index, string key, string owner) =>
+    public static LoomException Exists(string key) =>
         new(
-            LoomErrorCode.UniqueViolation,
-            $"The record {KeyText.Show(key)} needs a value of the unique index '{index}' that the record {KeyText.Show(owner)} has. Nothing was applied. Choose another value, or change that record first."
+            LoomErrorCode.RecordExists,
+            $"The record {KeyText.Show(key)} exists already. Nothing was applied. Insert under another key, or replace the record with a put."
         );
 
-    public static LoomException OtherIndex(string map, StoredIndex stored, string? ownType) =>
+    public static LoomException TooManyToDelete(string map) =>
         new(
-            LoomErrorCode.OutdatedMap,
-            ownType is null
-                ? $"The map '{map}' has the index '{stored.Name}' ({stored.Type}), and this process lacks it. Nothing was applied. Add it with AddIndex before the first write, or remove it with DropIndexAsync."
-                : $"The index '{stored.Name}' of the map '{map}' is stored as ({stored.Type}), and this process has it as ({ownType}). Nothing was applied. Give the changed index a new name, or remove the stored one with DropIndexAsync."
+            LoomErrorCode.TooManyOperations,
+            $"The query has too many records of the map '{map}' for one transaction. Nothing was applied. Delete smaller ranges, one after the other."
         );
 
     public static LoomException NewerRecord(string key, int version, int own) =>
@@ -35,24 +33,6 @@ internal static class TypedErrors
         new(
             LoomErrorCode.OutdatedMap,
             $"The record {KeyText.Show(key)} has the member '{member}', which the type of this process lacks. {format} cannot keep it. Nothing was applied. Make this change in a process that knows the member (docs/embed/changing-types.md)."
-        );
-
-    public static LoomException NotBuilt(string map, string index) =>
-        new(
-            LoomErrorCode.IndexNotBuilt,
-            $"The index '{index}' of the map '{map}' is not built, so it may lack records. Nothing was read. When all writers have the index, call its RebuildAsync and wait for the end."
-        );
-
-    public static LoomException Dropped(string map, string index) =>
-        new(
-            LoomErrorCode.IndexNotBuilt,
-            $"The index '{index}' of the map '{map}' was dropped during this rebuild. If you still need it, call RebuildAsync again."
-        );
-
-    public static LoomException TooManyEntries(string key, int entries, int most) =>
-        new(
-            LoomErrorCode.TooManyOperations,
-            $"The record {KeyText.Show(key)} has {entries} values in its indexes, and at most {most} are accepted. Nothing was applied. Shorten its lists, or keep their items in a map of their own."
         );
 
     public static LoomException Conflict(string key, int attempts) =>

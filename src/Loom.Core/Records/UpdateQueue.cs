@@ -11,10 +11,8 @@ namespace Loom.Store.Records;
 [SuppressMessage("Design", "CA1001", Justification = "Its source of tokens has no timer, and so holds nothing.")]
 internal sealed class UpdateQueue
 {
-    // Of one transaction. One more update may bring 80 changes of indexes, and 128 operations are the default limit.
+    // Of one transaction.
     private const int MaxUpdates = 1000;
-    private const int MaxWrites = 46;
-    private const int MaxReads = 256;
 
     private static readonly PerUser<OpenQueues> OfUsers = new(static () => new OpenQueues());
 
@@ -192,7 +190,8 @@ internal sealed class UpdateQueue
                 ExceptionDispatchInfo.Throw(outage);
             }
 
-            if (t.Reads.Writes.Count > MaxWrites || t.Reads.Set.Count > MaxReads || t.Reads.IsCompacted)
+            // The store checks only the value that it gets. So one that may be taken must be the last.
+            if (t.TakesUniqueValue || t.Reads.MustRepeat)
             {
                 break;
             }
@@ -215,9 +214,16 @@ internal sealed class UpdateQueue
         {
             run.ForEach(one => one.End(error));
         }
-        else if (refusal is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations && run.Count > 1)
+        else if (
+            refusal
+                is LoomErrorCode.RequestTooLarge
+                    or LoomErrorCode.TooManyOperations
+                    or LoomErrorCode.UniqueViolation
+                    or LoomErrorCode.IndexNotBuilt
+            && run.Count > 1
+        )
         {
-            // It may be the fault of one of them, or of their number.
+            // It may be the fault of one of them.
             alone = run.Count + 1;
             return;
         }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Model;
 using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
@@ -18,6 +19,12 @@ internal static class Updates
         && basis != 0
         && (basis == AnyRevision || basis == revision || revision == OwnWrites.Uncommitted);
 
+    /// <summary>
+    /// Whether a put that names no lease keeps the one of the stored key. An update does, or it would make a session immortal.
+    /// The put does not name that lease, because for this a user needs rights to all keys that share it.
+    /// </summary>
+    public static bool KeepsLease(long basis, KeyValue? old) => Continues(basis, old) && old.Lease != LeaseId.None;
+
     public static async ValueTask<(Operation Write, T? Next)> OfKeyAsync<T>(
         Reader reader,
         byte[] key,
@@ -29,7 +36,6 @@ internal static class Updates
         string name = KeyText.Of(key);
         T? value = update(old is null ? default : serializer.Read(name, old.Value));
 
-        // The put keeps the lease without naming it. To name it, a user needs rights to all keys that share it.
         Operation write = value is null
             ? new DeleteOperation(KeyRange.Single(key))
             : new PutOperation(
@@ -39,7 +45,7 @@ internal static class Updates
                     : serializer.Keep(name, old.Value, serializer.WriteRecord(value))
             )
             {
-                KeepLease = old is not null && old.Lease != LeaseId.None,
+                KeepLease = KeepsLease(AnyRevision, old),
             };
         return (write, value);
     }
@@ -51,12 +57,23 @@ internal static class Updates
         Func<TValue?, TValue?> update
     )
     {
-        SeenRecord<TKey, TValue> seen = await SeenRecord.ReadAsync(map, reader, id).ConfigureAwait(false);
-        TValue? next = update(seen.Value);
-        return (
-            await seen.ReplaceAsync(next is null ? null : map.Prepare(id, next, AnyRevision), seen.Lease)
-                .ConfigureAwait(false),
-            next
-        );
+        KeyValue? old = await reader.GetAsync(map.KeyOf(id)).ConfigureAwait(false);
+        TValue? value = old is null ? default : map.ReadValue(id, old);
+
+        // Now, because the function may change the value in place.
+        IndexValues[] had = old is null ? [] : map.UniqueValuesOf(id, value!);
+        value = update(value);
+        NewRecord? next = value is null ? null : map.Prepare(id, value, AnyRevision);
+        Operation write = await MapWrites.AfterAsync(map, reader, id, next, lease: null, old).ConfigureAwait(false);
+        if (next is not null && Array.Exists(next.Indexed, now => IsNewUnique(now, had)))
+        {
+            reader.Owner!.TakesUniqueValue = true;
+        }
+
+        return (write, value);
     }
+
+    private static bool IsNewUnique(IndexValues now, IndexValues[] had) =>
+        IndexDefinition.IsUniqueId(now.Index)
+        && !IndexBatch.AreSame(now, Array.Find(had, one => one.Index == now.Index));
 }

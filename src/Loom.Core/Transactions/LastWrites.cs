@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Loom.Store.Model;
 
 namespace Loom.Store.Transactions;
@@ -22,16 +23,36 @@ internal static class LastWrites
         }
 
         List<Operation> writes = [.. Unconditional(branch)];
-        for (int later = 1; later < writes.Count; later++)
+
+        // Only writes that may meet are compared. A transaction may have tens of thousands.
+        Dictionary<KeyRange, List<int>> ofKeys = [];
+        List<int> ofRanges = [];
+        for (int later = 0; later < writes.Count; later++)
         {
-            for (int earlier = 0; earlier < later; earlier++)
+            List<int> peers = KeyOf(writes[later]) is { } key
+                ? CollectionsMarshal.GetValueRefOrAddDefault(ofKeys, key, out _) ??= []
+                : ofRanges;
+            if (peers == ofRanges && writes[later] is not DeleteOperation)
+            {
+                continue;
+            }
+
+            foreach (int earlier in peers == ofRanges ? Enumerable.Range(0, later) : ofRanges.Concat(peers))
             {
                 (writes[earlier], writes[later]) = Resolve(writes[earlier], writes[later]);
             }
+
+            peers.RemoveAll(earlier => ReferenceEquals(writes[earlier], Nothing));
+            peers.Add(later);
         }
 
         return Replace(branch, new Queue<Operation>(writes));
     }
+
+    private static KeyRange? KeyOf(Operation write) =>
+        write is PutOperation put ? KeyRange.Single(put.Key)
+        : write is DeleteOperation { Range.IsSingle: true } delete ? delete.Range
+        : null;
 
     private static (Operation Earlier, Operation Later) Resolve(Operation earlier, Operation later) =>
         (earlier, later) switch

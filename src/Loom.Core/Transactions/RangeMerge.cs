@@ -5,13 +5,24 @@ namespace Loom.Store.Transactions;
 /// <param name="writes">The earlier writes of the function to the range.</param>
 internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
 {
+    /// <summary>The store can count the range by itself, so no key is fetched.</summary>
+    private bool OnlyCounts => query is { CountOnly: true, Range.IsSingle: false } && writes.Length == 0;
+
     public RangeQuery ToFetch()
     {
-        // One key more than the limit tells whether there are more. Own deletes may hide some of those that are read.
-        long limit = ReadSet.MaxConditions + 1;
-        if (query is { CountOnly: false, Limit: > 0 } && OwnWrites.MostDeleted(writes) is { } deleted)
+        if (OnlyCounts)
         {
-            limit = Math.Min(limit, Math.Min(query.Limit, limit) + 1 + deleted);
+            return query with { Limit = 0 };
+        }
+
+        // One key more than the limit tells whether there are more. Own deletes may hide some of those that are read.
+        long limit = 0;
+        if (
+            query is { CountOnly: false, Limit: > 0 and < int.MaxValue }
+            && OwnWrites.MostDeleted(writes) is { } deleted
+        )
+        {
+            limit = query.Limit + 1 + deleted;
         }
 
         return query with
@@ -22,6 +33,9 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
         };
     }
 
+    /// <summary>How many stored keys the part of the range has that the read has seen.</summary>
+    public long CountSeen(RangeResult stored) => OnlyCounts ? stored.TotalCount : stored.KeyValues.Count;
+
     /// <summary>The part of the range that a read with a limit has seen.</summary>
     public KeyRange Seen(RangeResult stored) =>
         !stored.HasMore ? query.Range
@@ -30,6 +44,11 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
 
     public RangeResult ResultOf(RangeResult stored, long revision)
     {
+        if (OnlyCounts)
+        {
+            return stored with { Revision = new Revision(revision) };
+        }
+
         if (writes.Length == 0)
         {
             return Shape(query, stored.KeyValues, revision);

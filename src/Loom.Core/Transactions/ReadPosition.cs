@@ -8,7 +8,4 @@ internal sealed record ReadPosition(List<Operation> Writes, int Count, Task Plan
 {
     /// <summary>The function has made a synchronous call on a local store. Its thread waits for the disk, if it must.</summary>
     public bool IsSynchronous { get; init; }
-
-    /// <summary>The read adds no conditions, because others imply them. So it may pass any number of keys.</summary>
-    public bool IsImplied { get; init; }
 }

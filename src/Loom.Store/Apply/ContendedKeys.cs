@@ -19,13 +19,18 @@ internal sealed class ContendedKeys
     private const int MaxKeys = 1024;
 
     private const int MaxKeysOfOne = 16;
+    private const int MaxReservedReads = 8;
 
     // The applier alone changes it.
     private readonly ConcurrentDictionary<ReadOnlyMemory<byte>, Reservation> keys = new(1, 0, KeyEquality.Instance);
+    private volatile ReservedReads[] reads = [];
     private long lastEnds;
 
     /// <summary>The applier: a transaction with <see cref="Transaction.Losses"/> was decided.</summary>
-    public void Note(Transaction transaction, in Outcome outcome)
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="outcome">What became of it.</param>
+    /// <param name="mayWrite">Whether its caller may write a range.</param>
+    public void Note(Transaction transaction, in Outcome outcome, Func<KeyRange, bool> mayWrite)
     {
         // Any other refusal may be one for a missing right.
         bool hasLost = outcome is { Code: 0, Branch: 0 } or { Code: (int)LoomErrorCode.Conflict };
@@ -38,6 +43,11 @@ internal sealed class ContendedKeys
         foreach ((ReadOnlyMemory<byte> key, Reservation old) in keys)
         {
             _ = old.Ends <= now && keys.TryRemove(key, out _);
+        }
+
+        if (transaction.Losses >= ReservedReads.LeastLosses)
+        {
+            NoteReads(transaction, hasLost, mayWrite, now);
         }
 
         foreach (KeyRange written in transaction.Written().Where(range => range.IsSingle).Take(MaxKeysOfOne))
@@ -56,7 +66,7 @@ internal sealed class ContendedKeys
             {
                 TaskCompletionSource won = old?.Won ?? new(TaskCreationOptions.RunContinuationsAsynchronously);
                 keys[written.Start.ToArray()] = new(transaction.Losses, now + ReservedMilliseconds, won);
-                Volatile.Write(ref lastEnds, now + ReservedMilliseconds);
+                Volatile.Write(ref lastEnds, Math.Max(lastEnds, now + ReservedMilliseconds));
             }
         }
     }
@@ -64,7 +74,7 @@ internal sealed class ContendedKeys
     /// <summary>Any thread calls this before it proposes a write. The write goes on afterwards, however the task has ended.</summary>
     /// <returns>
     /// Null if the write may go at once. If it compares or puts a key of a caller with more losses, a task that ends when
-    /// that caller has won, and after a second at most.
+    /// that caller has won, and after a second at most. For what a long transaction has read, it may be five.
     /// </returns>
     public Task? Yield(Command command, CancellationToken cancellationToken)
     {
@@ -74,13 +84,41 @@ internal sealed class ContendedKeys
             return null;
         }
 
-        Transaction? write = command is PutCommand { Put: var put }
-            ? new Transaction([], [put], [])
+        Transaction? write =
+            command is PutCommand put ? new Transaction([], [put.Put], [])
+            : command is DeleteCommand delete ? new Transaction([], [delete.Delete], [])
             : (command as TransactionCommand)?.Transaction;
-        return write is not null && Find(write, write.Losses, now) is { } other
+        return write is not null && (FindReads(write, now) ?? Find(write, write.Losses, now)) is { } other
             ? other.Won.Task.WaitAsync(TimeSpan.FromMilliseconds(other.Ends - now), cancellationToken)
             : null;
     }
+
+    private void NoteReads(Transaction transaction, bool hasLost, Func<KeyRange, bool> mayWrite, long now)
+    {
+        List<ReservedReads> next = [.. reads.Where(one => one.Ends > now)];
+        ReservedReads? before = next.Find(one => one.IsContinuedBy(transaction));
+        next.RemoveAll(one => one == before);
+        if (!hasLost)
+        {
+            before?.Won.TrySetResult();
+        }
+        else if (next.Count < MaxReservedReads)
+        {
+            TaskCompletionSource won = before?.Won ?? new(TaskCreationOptions.RunContinuationsAsynchronously);
+            next.Add(new ReservedReads(transaction, mayWrite, now) { Won = won });
+            Volatile.Write(ref lastEnds, Math.Max(lastEnds, next[^1].Ends));
+        }
+
+        reads = [.. next];
+    }
+
+    private Reservation? FindReads(Transaction write, long now) =>
+        Array.Find(reads, one =>
+            one.Losses > write.Losses && one.Ends > now && write.Written().Exists(one.IsDisturbedBy)
+        )
+            is { } other
+            ? new(other.Losses, other.Ends, other.Won)
+            : null;
 
     private Reservation? Find(Transaction transaction, int losses, long now) =>
         transaction

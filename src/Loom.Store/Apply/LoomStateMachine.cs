@@ -198,7 +198,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             Audit?.Add(entries[i], commands[i], applied.Batch);
             if (commands[i] is TransactionCommand { Transaction: { Losses: > 0 } retried })
             {
-                Contended.Note(retried, results[i].Outcome);
+                Caller? caller = commands[i]!.Caller;
+                AuthState auth = applied.Generation.Auth.State;
+                Contended.Note(retried, results[i].Outcome, range => Authorization.MayWrite(caller, auth, range));
             }
 
             foreach (TokenUse use in applied.Batch.Tokens.Each())

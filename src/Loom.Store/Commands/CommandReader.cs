@@ -128,7 +128,8 @@ internal static class CommandReader
 
     private static PutOperation ReadPut(ref MessagePackReader reader)
     {
-        Expect(ref reader, 4, "put");
+        bool isIndexed = reader.CreatePeekReader().ReadArrayHeader() == 5;
+        Expect(ref reader, isIndexed ? 5 : 4, "put");
         int flags = ReadFlags(ref reader, 15);
         ReadOnlyMemory<byte> key = ReadBytes(ref reader);
         ReadOnlyMemory<byte> value = ReadBytes(ref reader);
@@ -139,6 +140,7 @@ internal static class CommandReader
             KeepValue = (flags & 2) != 0,
             KeepLease = (flags & 4) != 0,
             Adds = (flags & 8) != 0,
+            IndexedValues = isIndexed ? ReadBytes(ref reader) : default,
         };
     }
 
@@ -155,8 +157,8 @@ internal static class CommandReader
     /// </summary>
     private static Transaction ReadTransaction(ref MessagePackReader reader, int nesting, ref int room)
     {
-        bool hasLosses = nesting == OperationLimits.MaxNesting && reader.CreatePeekReader().ReadArrayHeader() == 4;
-        Expect(ref reader, hasLosses ? 4 : 3, "transaction");
+        bool hasLosses = nesting == OperationLimits.MaxNesting && reader.CreatePeekReader().ReadArrayHeader() == 5;
+        Expect(ref reader, hasLosses ? 5 : 3, "transaction");
         Compare[] compares = ReadElements<Compare>(ref reader, nesting, ref room);
         for (int i = 0; i < compares.Length; i++)
         {
@@ -175,7 +177,11 @@ internal static class CommandReader
 
         Operation[] success = ReadOperations(ref reader, nesting, ref room);
         Operation[] failure = ReadOperations(ref reader, nesting, ref room);
-        return new Transaction(compares, success, failure) { Losses = hasLosses ? reader.ReadInt32() : 0 };
+        return new Transaction(compares, success, failure)
+        {
+            Losses = hasLosses ? reader.ReadInt32() : 0,
+            RunMilliseconds = hasLosses ? reader.ReadInt32() : 0,
+        };
     }
 
     private static T[] ReadElements<T>(ref MessagePackReader reader, int nesting, ref int room)

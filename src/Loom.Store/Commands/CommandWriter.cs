@@ -11,9 +11,10 @@ namespace Loom.Store.Commands;
 ///             | [ format:2, kind, [ user, auth revision, body ] ]   a caller's
 ///                                                                format + 16: it reads values
 /// put         = [ flags, key, value, lease ]                     flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
+///                                                                it may have a fifth field: indexed values
 /// delete      = [ flags, start, end ]                            flags: 1 previous pairs
 /// transaction = [ [compare…], [operation…], [operation…] ]       operation = [ tag, body ]; tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
-///                                                                the outermost one may have a fourth field: losses
+///                                                                the outermost one may have two more fields: losses, milliseconds of the run
 /// compare     = [ target, result, start, end, number, value ]
 /// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]     flags: 1 keys only, 2 count only
 /// compact     = [ revision ]
@@ -186,13 +187,17 @@ internal static class CommandWriter
 
     private static void Write(ref MessagePackWriter writer, PutOperation put)
     {
-        writer.WriteArrayHeader(4);
+        writer.WriteArrayHeader(put.IndexedValues.IsEmpty ? 4 : 5);
         writer.Write(
             (put.IncludePrevious ? 1 : 0) | (put.KeepValue ? 2 : 0) | (put.KeepLease ? 4 : 0) | (put.Adds ? 8 : 0)
         );
         writer.Write(put.Key.Span);
         writer.Write(put.Value.Span);
         writer.Write(put.Lease.Number);
+        if (!put.IndexedValues.IsEmpty)
+        {
+            writer.Write(put.IndexedValues.Span);
+        }
     }
 
     private static void Write(ref MessagePackWriter writer, DeleteOperation delete)
@@ -210,7 +215,7 @@ internal static class CommandWriter
 
     private static void Write(ref MessagePackWriter writer, Transaction transaction, int losses = 0)
     {
-        writer.WriteArrayHeader(losses > 0 ? 4 : 3);
+        writer.WriteArrayHeader(losses > 0 ? 5 : 3);
         writer.WriteArrayHeader(transaction.Compares.Count);
         foreach (Compare compare in transaction.Compares.Each())
         {
@@ -227,6 +232,7 @@ internal static class CommandWriter
         if (losses > 0)
         {
             writer.Write(losses);
+            writer.Write(transaction.RunMilliseconds);
         }
     }
 

@@ -176,9 +176,9 @@ public sealed class LoomOptions
     public int MaxRequestBytes { get; set; }
 
     /// <summary>
-    /// The most conditions or operations in one list of a transaction (etcd's <c>--max-txn-ops</c>). Nested
-    /// transactions share what is left. Each member applies its own limit to the calls that it accepts. Default 128; 1
-    /// to 10000.
+    /// The most conditions or operations in one list of a transaction that comes through etcd's API
+    /// (<c>--max-txn-ops</c>). Nested transactions share what is left. Default 128; 1 to 10000. It does not limit this
+    /// library or Loom.Client, whose transactions may have 50,000 in all.
     /// </summary>
     public int MaxTransactionOperations { get; set; }
 

@@ -33,7 +33,7 @@ internal static class StoreOptionTable
         )
         {
             Least = 1,
-            Most = OperationLimits.MaxOperations,
+            Most = OperationLimits.MaxEtcdOperations,
         };
 
     public static RangeOption<TimeSpan> AutoCompactionPeriod { get; } =

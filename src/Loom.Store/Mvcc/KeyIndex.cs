@@ -97,8 +97,8 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Any thread: how many keys in [start, end) are live at a revision. At the newest revision it costs O(log n), at
-    /// older ones a walk.
+    /// Any thread: how many keys in [start, end) are live at a revision. At the newest revision it costs O(log n). At an
+    /// older one, it also walks the leaves in which a key was created or deleted since.
     /// </summary>
     public long Count(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
     {
@@ -109,21 +109,14 @@ internal sealed partial class KeyIndex
 
         if (revision == long.MaxValue)
         {
-            return CountNewest(top, start, end, revision);
+            return Count(top, start, end, revision);
         }
 
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
         try
         {
             KeyRoot seen = Volatile.Read(ref root);
-            if (revision >= seen.NewestMain)
-            {
-                return CountNewest(seen.Top, start, end, seen.NewestMain);
-            }
-
-            Counter counter = default;
-            Visit(seen.Top, start, end, revision, ref counter);
-            return counter.Keys;
+            return Count(seen.Top, start, end, Math.Min(revision, seen.NewestMain));
         }
         finally
         {
@@ -257,7 +250,12 @@ internal sealed partial class KeyIndex
         {
             for (int i = start.IsEmpty ? 0 : ChildOf(branch, start); i < branch.Count; i++, start = default)
             {
-                if (!Visit(branch.Children[i]!, start, end, revision, ref visitor))
+                KeyNode child = branch.Children[i]!;
+                bool goesOn =
+                    child.Live == 0 && child.LiveSince <= revision
+                        ? end.IsEmpty || entries.KeyOf(branch.FirstKeys[i]).SequenceCompareTo(end) < 0
+                        : Visit(child, start, end, revision, ref visitor);
+                if (!goesOn)
                 {
                     return false;
                 }
@@ -291,12 +289,12 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Live keys in [start, end) by the sums in the nodes: only the two edges of the range are walked. Their entries may
-    /// have changed since, so the walk is at <paramref name="revision"/>, the newest that the sums count.
+    /// Live keys in [start, end) by the sums in the nodes. Only the two edges of the range are walked, and the leaves whose
+    /// sums are newer than the revision. That must be no newer than the root, because entries change in place.
     /// </summary>
-    private long CountNewest(KeyNode node, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
+    private long Count(KeyNode node, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
     {
-        if (start.IsEmpty && end.IsEmpty)
+        if (start.IsEmpty && end.IsEmpty && node.LiveSince <= revision)
         {
             return node.Live;
         }
@@ -308,12 +306,7 @@ internal sealed partial class KeyIndex
             long sum = 0;
             for (int i = first; i <= last; i++)
             {
-                sum += CountNewest(
-                    branch.Children[i]!,
-                    i == first ? start : default,
-                    i == last ? end : default,
-                    revision
-                );
+                sum += Count(branch.Children[i]!, i == first ? start : default, i == last ? end : default, revision);
             }
 
             return sum;

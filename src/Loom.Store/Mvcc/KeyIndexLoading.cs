@@ -109,6 +109,7 @@ internal sealed partial class KeyIndex
             );
             leaf.Insert(leaf.Count, entry);
             leaf.Live += head.IsDeleted ? 0 : 1;
+            leaf.LiveSince = Math.Max(leaf.LiveSince, head.At.Main);
             if (state.HasHistory)
             {
                 index.withHistory.Enqueue(entry);
@@ -203,6 +204,7 @@ internal sealed partial class KeyIndex
             KeyBranch branch = open[level];
             branch.Insert(branch.Count, FirstKey(node), node);
             branch.Live += node.Live;
+            branch.LiveSince = Math.Max(branch.LiveSince, node.LiveSince);
             if (branch.Count == Fill)
             {
                 branch.Discriminate(index.entries);

@@ -22,8 +22,20 @@ internal abstract class KeyNode(long generation)
     /// <summary>Live keys below: lets a count at the newest revision skip whole subtrees.</summary>
     public int Live;
 
-    protected void CopyCountsTo(KeyNode copy, long generation) =>
-        (copy.Generation, copy.Count, copy.Live) = (generation, Count, Live);
+    /// <summary>
+    /// No key below was created or deleted after this revision, so <see cref="Live"/> is right for all revisions from here
+    /// on. Deleted keys stay in the tree until a compaction, and an index of a busy map has millions of them. With this, a
+    /// walk skips them.
+    /// </summary>
+    public long LiveSince;
+
+    protected void CopyCountsTo(KeyNode copy, long generation)
+    {
+        copy.Generation = generation;
+        copy.Count = Count;
+        copy.Live = Live;
+        copy.LiveSince = LiveSince;
+    }
 }
 
 /// <summary>64 numbers of entries.</summary>

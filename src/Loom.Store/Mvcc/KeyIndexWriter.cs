@@ -220,9 +220,11 @@ internal sealed partial class KeyIndex
     private void AddToSums(int live)
     {
         pathLeaf.Live += live;
+        pathLeaf.LiveSince = newest.Main;
         for (int level = 0; level < pathDepth; level++)
         {
             pathBranches[level].Live += live;
+            pathBranches[level].LiveSince = newest.Main;
         }
     }
 
@@ -323,15 +325,17 @@ internal sealed partial class KeyIndex
     private void Sum(KeyLeaf leaf)
     {
         leaf.Live = 0;
+        leaf.LiveSince = newest.Main;
         for (int i = 0; i < leaf.Count; i++)
         {
             leaf.Live += entries[leaf.Entries[i]].Head.IsDeleted ? 0 : 1;
         }
     }
 
-    private static void Sum(KeyBranch branch)
+    private void Sum(KeyBranch branch)
     {
         branch.Live = 0;
+        branch.LiveSince = newest.Main;
         for (int i = 0; i < branch.Count; i++)
         {
             branch.Live += branch.Children[i]!.Live;

@@ -128,7 +128,8 @@ internal readonly struct ReadScope
         {
             for (int i = 0; i < (many?.Count ?? 1); i++)
             {
-                if (range.Overlaps(many?[i] ?? one))
+                KeyRange read = many?[i] ?? one;
+                if (range.Overlaps(read) || MapKeys.MayDerive(range, read))
                 {
                     return true;
                 }

@@ -29,9 +29,6 @@ internal sealed partial class StoreReplica
     /// <summary>The cluster time of the newest entry that this replica has, in ns (T5).</summary>
     public long LogTime => node.Status is var raft ? Math.Max(raft.LogTime, raft.ClusterTime) : 0;
 
-    /// <summary>How many operations this member accepts in a transaction.</summary>
-    public OperationLimits Operations => OperationLimits.Of(Options.MaxTransactionOperations);
-
     /// <summary>The token with this digest, which is used now; null: there is none, or its time is over.</summary>
     public KnownToken? UseToken(ReadOnlyMemory<byte> digest) =>
         Machine.Tokens.Use(
@@ -44,7 +41,7 @@ internal sealed partial class StoreReplica
     public void Check(Command command)
     {
         ThrowIfClosed();
-        if (RequestChecks.CheckForm(command, Operations) is { } error)
+        if (RequestChecks.CheckForm(command) is { } error)
         {
             throw Refusals.ToException(error);
         }

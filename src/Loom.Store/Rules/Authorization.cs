@@ -34,6 +34,12 @@ internal static class Authorization
             : LoomErrorCode.PermissionDenied;
     }
 
+    /// <summary>Whether the caller of a command may write all keys of a range.</summary>
+    public static bool MayWrite(Caller? caller, AuthState auth, KeyRange range) =>
+        caller is not { } known
+        || !auth.IsEnabled
+        || (auth.FindUser(known.User) is { } user && (user.IsRoot || user.RangesIn(auth).MayWrite(range)));
+
     /// <summary>Why a caller may not read a range, or 0. Authentication is enabled.</summary>
     public static LoomErrorCode CheckRead(AuthState auth, AuthUser user, KeyRange range) =>
         user.IsRoot || user.RangesIn(auth).MayRead(range) ? 0 : LoomErrorCode.PermissionDenied;

@@ -16,6 +16,11 @@ internal static class CompareRule
 {
     public static bool Holds(Compare compare, IReadState state)
     {
+        if (compare.Target == Compare.CountTarget)
+        {
+            return Relates(compare.Operator, state.Count(compare.Range, 0).CompareTo(compare.Number));
+        }
+
         KeyRange rest = compare.Range;
         for (bool isFirst = true; ; isFirst = false)
         {

@@ -42,6 +42,17 @@ internal static class PutRule
     public static LoomErrorCode Stage(PutOperation put, StagedView state, bool wantsResult, out PutResult? result)
     {
         result = null;
+        if (!put.IndexedValues.IsEmpty)
+        {
+            state.IndexedPuts.Add(put);
+        }
+
+        if (put.OnlyReindexes)
+        {
+            result = wantsResult ? new PutResult { Revision = new Revision(state.Revision) } : null;
+            return 0;
+        }
+
         bool keeps = put.KeepValue || put.KeepLease;
         KeyValue? previous = put.ReadsRecord || (put.IncludePrevious && wantsResult) ? state.Find(put.Key, 0) : null;
         if (keeps && previous is null)

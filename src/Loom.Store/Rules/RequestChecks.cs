@@ -7,7 +7,7 @@ namespace Loom.Store.Rules;
 /// <summary>
 /// What makes a request impossible whatever the state: checked before a proposal, so that the log stays clean, and
 /// again in apply. Order as in etcd: the first fault found is the response.
-/// In two steps: <see cref="CheckForm(Command, OperationLimits)"/> costs no more than reading the request, so it may
+/// In two steps: <see cref="CheckForm"/> costs no more than reading the request, so it may
 /// come before the caller is known; <see cref="CheckKeys"/> sorts the keys, and comes after.
 /// </summary>
 internal static class RequestChecks
@@ -29,9 +29,8 @@ internal static class RequestChecks
         "a lease lives at least one second. Ask for more"
     );
 
-    /// <summary>As apply asks: by the bounds of the log, which every member of every setting holds.</summary>
-    public static RequestError? Check(Command command) =>
-        CheckForm(command, OperationLimits.OfLog) ?? CheckKeys(command);
+    /// <summary>Both steps, as apply asks.</summary>
+    public static RequestError? Check(Command command) => CheckForm(command) ?? CheckKeys(command);
 
     /// <summary>The fault of a transaction that writes a key twice.</summary>
     public static RequestError? CheckKeys(Command command) =>
@@ -39,7 +38,7 @@ internal static class RequestChecks
             ? Duplicate
             : null;
 
-    public static RequestError? CheckForm(Command command, OperationLimits limits) =>
+    public static RequestError? CheckForm(Command command) =>
         command switch
         {
             LeaseGrantCommand grant => grant.Seconds > Lease.MaxSeconds ? LongLease
@@ -48,7 +47,7 @@ internal static class RequestChecks
             : null,
             PutCommand put => OperationChecks.Check(put.Put),
             DeleteCommand delete => OperationChecks.Check(delete.Delete),
-            TransactionCommand transaction => OperationChecks.CheckForm(transaction.Transaction, limits),
+            TransactionCommand transaction => OperationChecks.CheckForm(transaction.Transaction),
             AuthCommand or AuthenticateCommand => AuthChecks.Check(command),
             AlarmCommand alarm => alarm.Alarm.Kind is < AlarmKind.NoSpace or > AlarmKind.LowDisk ? UnknownAlarm : null,
             CompactCommand

@@ -50,7 +50,10 @@ internal ref struct RequestWork(ReadView state)
         foreach (Compare compare in transaction.Compares.Each())
         {
             bool readsRecords = compare.Target == CompareTarget.Value;
-            if ((!compare.Range.IsSingle || readsRecords) && !Add(compare.Range, state, readsRecords, 0))
+
+            // The index has the count of a range without a walk.
+            bool walks = !compare.Range.IsSingle && compare.Target != Compare.CountTarget;
+            if ((walks || readsRecords) && !Add(compare.Range, state, readsRecords, 0))
             {
                 return false;
             }

@@ -34,7 +34,15 @@ internal static class SpaceCost
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    private static long Of(PutOperation put) => PutOverheadBytes + put.Key.Length + put.Value.Length;
+    private static long Of(PutOperation put) => PutOverheadBytes + put.Key.Length + put.Value.Length + OfEntries(put);
+
+    /// <summary>Each indexed value may become an entry, and stands once more in the record's list of entries.</summary>
+    private static long OfEntries(PutOperation put) =>
+        put.IndexedValues.IsEmpty
+            ? 0
+            : (2L * put.IndexedValues.Length)
+                + ((IndexedValues.Read(put.IndexedValues)?.Indexes.Sum(one => one.Values.Count) ?? 0) + 1L)
+                    * (PutOverheadBytes + put.Key.Length);
 
     // etcd does not look into nested transactions, so that puts in them pass a full store. Ours count.
     private static long Of(Transaction transaction) => Math.Max(Of(transaction.Success), Of(transaction.Failure));

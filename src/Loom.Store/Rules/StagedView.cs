@@ -14,7 +14,12 @@ namespace Loom.Store.Rules;
 /// <param name="leases">The leases before the entry: none of its changes is in there yet.</param>
 internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTable leases) : IReadState
 {
+    private Dictionary<ReadOnlyMemory<byte>, IndexedValues>? indexedValues;
+
     public WriteBatch Batch { get; } = new();
+
+    /// <summary>The puts of the entry that have brought values for indexes, in their order.</summary>
+    public List<PutOperation> IndexedPuts { get; } = [];
 
     public long Revision => Batch.Revision;
 
@@ -57,6 +62,8 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     )
     {
         Batch.Begin(revision);
+        IndexedPuts.Clear();
+        indexedValues = null;
         (KeysSeen, Sum) = (0, 0);
         CompactRevision = compactRevision;
         Alarms = alarms;
@@ -205,10 +212,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         int before = Batch.Changes.Count;
         if (!range.IsSingle)
         {
-            List<ReadOnlyMemory<byte>> keys = [];
-            KeyCollector collector = new(keys);
-            Visit(range, 0, ref collector);
-            keys.ForEach(Batch.Delete);
+            Keys(range).ForEach(Batch.Delete);
         }
         else if (TryGetHead(range.Start, out _))
         {
@@ -217,6 +221,48 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         }
 
         return Batch.Changes.Count - before;
+    }
+
+    /// <summary>What the entry's put of a key has brought for the indexes. Ask when all puts are staged.</summary>
+    public IndexedValues IndexedValuesOf(ReadOnlyMemory<byte> key)
+    {
+        if (indexedValues is null)
+        {
+            indexedValues = new(KeyEquality.Instance);
+            foreach (PutOperation put in IndexedPuts)
+            {
+                // RequestChecks has refused a put whose values cannot be read.
+                indexedValues[put.Key] = IndexedValues.Read(put.IndexedValues)!;
+            }
+        }
+
+        return indexedValues.GetValueOrDefault(key, IndexedValues.None);
+    }
+
+    /// <summary>The first live keys of a range, with what the entry has staged.</summary>
+    public List<ReadOnlyMemory<byte>> Keys(KeyRange range, int limit = int.MaxValue)
+    {
+        List<ReadOnlyMemory<byte>> keys = [];
+        KeyCollector collector = new(keys, limit);
+        Visit(range, 0, ref collector);
+        return keys;
+    }
+
+    /// <summary>The keys of a range that were live before the entry. That needs no search among the staged changes.</summary>
+    public List<ReadOnlyMemory<byte>> KeysBefore(KeyRange range)
+    {
+        List<ReadOnlyMemory<byte>> keys = [];
+        KeyCollector collector = new(keys, int.MaxValue);
+        ReadView.Visit(index, range, long.MaxValue, ref collector);
+        return keys;
+    }
+
+    /// <summary>Whether a range had a live key before the entry.</summary>
+    public bool HadAny(KeyRange range)
+    {
+        Counter<EveryKey> all = new(default);
+        ReadView.Visit(index, range, long.MaxValue, ref all);
+        return all.Keys > 0;
     }
 
     private bool IsStaged(RecordKey at) => at.Main > Batch.BeginRevision;
@@ -234,12 +280,12 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         }
     }
 
-    private readonly struct KeyCollector(List<ReadOnlyMemory<byte>> keys) : IKeyVisitor
+    private readonly struct KeyCollector(List<ReadOnlyMemory<byte>> keys, int limit) : IKeyVisitor
     {
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
             keys.Add(key.ToArray());
-            return true;
+            return keys.Count < limit;
         }
     }
 

@@ -48,11 +48,42 @@ internal static class StoreMachine
                     ImportStep step => ImportRule.Decide(step, state),
                     _ => throw new ArgumentOutOfRangeException(nameof(command)),
                 };
+        if (decision.Outcome.Code == 0 && command is not ImportStep)
+        {
+            decision = WithIndexes(decision, command, state);
+        }
+
         if (decision.Outcome.Code != 0)
         {
             state.Batch.Discard();
         }
 
         return decision;
+    }
+
+    private static Decision WithIndexes(Decision decision, Command command, StagedView state)
+    {
+        long before = state.Revision;
+        LoomErrorCode refusal = IndexRule.Complete(state, mayRefuse: command is not ControlCommand);
+        if (refusal != 0)
+        {
+            return Decision.Refuse(refusal, state.Batch.BeginRevision);
+        }
+
+        // A command that only reindexes has got its revision just now.
+        return state.Revision == before
+            ? decision
+            : new Decision(
+                decision.Outcome with
+                {
+                    Revision = state.Revision,
+                },
+                decision.Result is TransactionResult result
+                    ? result with
+                    {
+                        Revision = new Revision(state.Revision),
+                    }
+                    : decision.Result
+            );
     }
 }

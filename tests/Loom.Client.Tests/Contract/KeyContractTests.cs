@@ -136,7 +136,7 @@ internal sealed class KeyContractTests(StoreKind kind) : ContractFixture(kind)
             await Store.TransactAsync(
                 new Transaction(
                     [],
-                    [.. Enumerable.Range(0, 129).Select(i => new PutOperation(Key($"{i}"), default))],
+                    [.. Enumerable.Range(0, 50_001).Select(i => new PutOperation(Key($"{i}"), default))],
                     []
                 )
             )

@@ -47,7 +47,7 @@ internal sealed partial class EachKindTests
         Command command = (Command)sample;
         using LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
         ImmediateNode node = new(machine);
-        Assert.That(RequestChecks.CheckForm(command, OperationLimits.OfLog), Is.Null);
+        Assert.That(RequestChecks.CheckForm(command), Is.Null);
         Assert.That(RequestChecks.CheckKeys(command), Is.Null);
         Assert.That(RequestWork.Allows(command, machine.Current.View), Is.True);
         Assert.That(SpaceCost.Of(command), Is.GreaterThanOrEqualTo(0));

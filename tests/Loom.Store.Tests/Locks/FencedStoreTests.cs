@@ -101,41 +101,6 @@ internal sealed class FencedStoreTests
         );
     }
 
-    /// <summary>One of 128 conditions and one of the failure branch's operations are the fence's.</summary>
-    [Test]
-    public async Task The_fence_takes_one_of_the_128_conditions()
-    {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        FencedStore fenced = new(store, new FencingToken(0, await store.PutAsync(LockEntry, default), LockEntry));
-        Compare[] holds = [.. Enumerable.Repeat(Missing(A), 127)];
-        Operation[] reads =
-        [
-            .. Enumerable.Repeat<Operation>(new RangeOperation(new RangeQuery(KeyRange.Single(A))), 127),
-        ];
-        Operation[] writes = [.. Enumerable.Range(0, 128).Select(i => new PutOperation(new byte[] { 1, (byte)i }, A))];
-        Assert.That((await fenced.TransactAsync(new Transaction(holds, writes, reads))).Succeeded, Is.True);
-        TransactionResult other = await fenced.TransactAsync(new Transaction([Exists(A)], writes, reads));
-        Assert.That((other.Succeeded, other.Results.Count), Is.EqualTo((false, 127)));
-        Assert.That(
-            async () => await fenced.TransactAsync(new Transaction([.. holds, holds[0]], writes, reads)),
-            TooMany()
-        );
-        Assert.That(
-            async () => await fenced.TransactAsync(new Transaction(holds, writes, [.. reads, reads[0]])),
-            TooMany()
-        );
-
-        // A failure branch that writes is nested: it shares the 128 with the longest list above it.
-        Assert.That(
-            (await fenced.TransactAsync(new Transaction([Exists(A)], [], writes[..126]))).Results,
-            Has.Count.EqualTo(126)
-        );
-        Assert.That(
-            async () => await fenced.TransactAsync(new Transaction([Exists(A), Exists(A)], [], writes[..126])),
-            TooMany()
-        );
-    }
-
     /// <summary>
     /// The node's own retry met its first application (P2): of a write only the outcome is left. Whether the fence held
     /// is known all the same, or it is said that it is not.
@@ -246,7 +211,4 @@ internal sealed class FencedStoreTests
             null => "-",
             _ => response.ToString()!,
         };
-
-    private static NUnit.Framework.Constraints.EqualConstraint<LoomErrorCode> TooMany() =>
-        Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.TooManyOperations);
 }

@@ -148,6 +148,39 @@ public sealed class KeyIndexTests
     }
 
     /// <summary>The sums of the published tree are older than the entries, which change in place.</summary>
+    /// <summary>Walks and counts skip the parts of the tree whose keys are all dead, but only from the revision of their death.</summary>
+    [Test]
+    public void Runs_of_dead_keys_are_skipped_and_older_revisions_still_have_them()
+    {
+        const int Keys = 10_000;
+        static byte[] Key(int number) => System.Text.Encoding.UTF8.GetBytes($"{number:d5}");
+        KeyIndex index = new();
+        for (int i = 0; i < Keys; i++)
+        {
+            index.Put(Key(i), new(1, i), 1, 1);
+        }
+
+        // Revision 2 deletes the first thousand but one, and so on.
+        for (int i = 0; i < Keys; i++)
+        {
+            if (i % 1000 != 500)
+            {
+                index.Delete(Key(i), new(2 + (i / 1000), i));
+            }
+
+            index.Publish();
+        }
+
+        for (int revision = 1; revision <= 11; revision++)
+        {
+            int expected = Enumerable.Range(250, 9000).Count(i => i % 1000 == 500 || 2 + (i / 1000) > revision);
+            List<(byte[] Key, RecordKey At)> seen = [];
+            Collector walk = new(seen, int.MaxValue);
+            index.Visit(Key(250), Key(9250), revision, ref walk);
+            Assert.That((seen.Count, index.Count(Key(250), Key(9250), revision)), Is.EqualTo((expected, expected)));
+        }
+    }
+
     [Test]
     public void A_count_does_not_see_what_is_not_published()
     {

@@ -190,7 +190,7 @@ internal sealed class HotKeyTests : HotKeyFixture
         Assert.That(async () => await taken, Refused(LoomErrorCode.UniqueViolation));
         Assert.That(people.Map.Get(10), Is.EqualTo(new User("new", 102)));
         Assert.That(await people.ByAge.EqualTo(102).KeysAsync(), Is.EqualTo([10]));
-        Assert.That(Store.RawKeys("people/i/"), Has.Length.EqualTo(10));
+        Assert.That(Store.Entries("people"), Has.Length.EqualTo(10));
         Assert.That(Node.Proposals - before, Is.AtMost(5));
     }
 
@@ -260,14 +260,14 @@ internal sealed class HotKeyTests : HotKeyFixture
                 Losses = losses,
             };
 
-        keys.Note(Change("n", 3), new Outcome((int)LoomErrorCode.PermissionDenied, 0, 0, 0));
+        keys.Note(Change("n", 3), new Outcome((int)LoomErrorCode.PermissionDenied, 0, 0, 0), _ => true);
         Assert.That(
             keys.Yield(new TransactionCommand(Change("n", 0)), default),
             Is.Null,
             "a caller without the right reserves nothing"
         );
 
-        keys.Note(Change("n", 3), default);
+        keys.Note(Change("n", 3), default, _ => true);
         Task near = keys.Yield(new TransactionCommand(Change("n", 2)), default)!;
         Assert.That(near.IsCompleted, Is.False);
         Assert.That(keys.Yield(new TransactionCommand(Change("n", 4)), default), Is.Null);
@@ -284,7 +284,7 @@ internal sealed class HotKeyTests : HotKeyFixture
             "additions would starve the loser"
         );
 
-        keys.Note(Change("n", 4), new Outcome(0, 1, 0, 0));
+        keys.Note(Change("n", 4), new Outcome(0, 1, 0, 0), _ => true);
         await near;
         Assert.That(keys.Yield(new TransactionCommand(Change("n", 0)), default), Is.Null);
     }

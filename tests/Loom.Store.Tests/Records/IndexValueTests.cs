@@ -36,12 +36,12 @@ internal sealed class IndexValueTests
 
         string[] expected =
         [
-            "m/i/d/-99999999999999999999999999998.4999999999999999999999999999\0k",
-            "m/i/d/00000000000000000000000000000.0000000000000000000000000000\0k",
-            "m/i/d/00000000000000000000000000001.5000000000000000000000000000\0k",
-            "m/i/t/2026-01-01T12:00:00.0000000Z\0\u0001\0k",
+            "d=-99999999999999999999999999998.4999999999999999999999999999",
+            "d=00000000000000000000000000000.0000000000000000000000000000",
+            "d=00000000000000000000000000001.5000000000000000000000000000",
+            "t=2026-01-01T12:00:00.0000000Z",
         ];
-        Assert.That(store.RawKeys("m/i/"), Is.EqualTo(expected));
+        Assert.That(store.Entries("m"), Is.EqualTo(expected));
         Assert.That(await byTime.WithLeadingParts(Noon, null).KeysAsync(), Is.EqualTo(new[] { "k" }));
     }
 
@@ -52,7 +52,7 @@ internal sealed class IndexValueTests
         LoomMap<int, string?[]> map = new(store, "m");
         await new LoomMap<int, string?[]>(store, "m").PutAsync(1, ["a", "b", null, "a"]);
         LoomIndex<string, int, string?[]> byTag = map.AddListIndex("tag", tags => tags, unique: true);
-        Assert.That(await byTag.RebuildAsync(), Is.EqualTo(2));
+        Assert.That(await byTag.RebuildAsync(), Is.EqualTo(1));
         Assert.That(async () => await map.PutAsync(2, ["c", "b"]), Refused(LoomErrorCode.UniqueViolation));
 
         await store.CommitAsync(t =>
@@ -64,25 +64,6 @@ internal sealed class IndexValueTests
         await map.PutAsync(1, []);
         await map.DeleteAsync(2);
         Assert.That(store.RawKeys("m/i/"), Is.Empty);
-    }
-
-    [Test]
-    public async Task The_longest_list_can_be_replaced_and_a_longer_one_is_refused([Values] bool unique)
-    {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        LoomMap<int, int[]> map = new(store, "m");
-        LoomIndex<int, int, int[]> index = map.AddListIndex("n", numbers => numbers, unique);
-        await map.PutAsync(1, [.. Enumerable.Range(0, 40)]);
-        await map.PutAsync(1, [.. Enumerable.Range(40, 40)]);
-        await store.CommitAsync(t => t.Put(map, 1, [.. Enumerable.Range(80, 40)]));
-        Assert.That(
-            async () => await map.PutAsync(1, [.. Enumerable.Range(0, 41)]),
-            Refused(LoomErrorCode.TooManyOperations).And.Message.Contains("at most 40")
-        );
-        Assert.That(
-            (await index.All().CountAsync(), await index.GreaterThanOrEqualTo(80).CountAsync()),
-            Is.EqualTo((40, 40))
-        );
     }
 
     private static async Task RequireOrderAsync<TBy>(TBy[] ordered)

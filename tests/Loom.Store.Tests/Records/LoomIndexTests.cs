@@ -66,13 +66,11 @@ internal sealed class LoomIndexTests
                 ),
             Refused(LoomErrorCode.UniqueViolation).And.Message.Contains("email")
         );
-        Assert.That(store.Status.Revision.Number, Is.EqualTo(2), "only the winner has written");
+        Assert.That(store.Status.Revision.Number, Is.EqualTo(3), "the definitions and the winner");
     }
 
     [Test]
-    public async Task A_commit_is_built_again_when_a_record_changes_and_its_own_conditions_stay_its_own(
-        [Values] bool deduplicates
-    )
+    public async Task A_commit_replaces_the_entries_of_a_record_that_changes_just_before_it([Values] bool deduplicates)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         node.Deduplicates = deduplicates;
@@ -91,9 +89,9 @@ internal sealed class LoomIndexTests
             await t.UpdateAsync<int>("count", old => old + 1);
         });
 
-        Assert.That(committed.Number, Is.EqualTo(3));
+        Assert.That(committed.Number, Is.EqualTo(4), "the definitions, the other writer, and this commit");
         Assert.That((store.Get<int>("count"), users.Map.Get(9)!.Email), Is.EqualTo((1, "u9")));
-        Assert.That(store.RawKeys("users/i/"), Has.Length.EqualTo(20));
+        Assert.That(store.Entries("users"), Has.Length.EqualTo(20));
     }
 
     [Test]
@@ -146,7 +144,7 @@ internal sealed class LoomIndexTests
         Assert.That(async () => await PutIfAsync(2, "a", null), Refused(LoomErrorCode.UniqueViolation));
         Assert.That(await PutIfAsync(1, "b", null), Is.False);
         Assert.That(await PutIfAsync(1, "c", users.Map.GetRecord(1)!.Revision), Is.True);
-        Assert.That(store.RawKeys("users/i/email/"), Is.EqualTo(new[] { "users/i/email/c\0" }));
+        Assert.That(store.Entries("users"), Has.Length.EqualTo(2).And.Contain("email=c"));
     }
 
     [Test]
@@ -161,34 +159,7 @@ internal sealed class LoomIndexTests
             old![0] = "b";
             return old;
         });
-        Assert.That(store.RawKeys("m/i/"), Is.EqualTo(new[] { "m/i/first/b\0" }));
-    }
-
-    [Test]
-    public async Task A_rebuild_mends_what_a_writer_without_the_index_has_left()
-    {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        Users users = new(store);
-        LoomMap<int, User> older = new(store, "users");
-        await older.PutAsync(1, new User("a", 1));
-        await users.Map.PutAsync(1, new User("a", 1));
-        await users.Map.PutAsync(2, new User("b", 1));
-        await older.PutAsync(1, new User("c", 1));
-        await older.DeleteAsync(2);
-        await older.PutAsync(3, new User("a", 1));
-
-        Assert.That(await users.ByEmail.RebuildAsync(), Is.EqualTo(4));
-        Assert.That(await users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 3, 1 }));
-        Assert.That(await users.ByEmail.RebuildAsync(), Is.Zero);
-
-        await older.DropIndexAsync("email");
-        await users.Map.PutAsync(3, new User("a", 1));
-        await older.PutAsync(4, new User("a", 1));
-        Assert.That(async () => await users.ByEmail.RebuildAsync(), Refused(LoomErrorCode.UniqueViolation));
-        await users.Map.DeleteAsync(4);
-        Assert.That(store.RawKeys("users/i/email/a"), Has.Length.EqualTo(1), "the entry of 3 stays");
-        await users.ByEmail.RebuildAsync();
-        Assert.That(await users.ByEmail.EqualTo("a").KeysAsync(), Is.EqualTo(new[] { 3 }));
+        Assert.That(store.Entries("m"), Is.EqualTo(new[] { "first=b" }));
     }
 
     [Test]
@@ -197,7 +168,7 @@ internal sealed class LoomIndexTests
         await using LoomStore store = ImmediateNode.OpenStore();
         Users users = new(store);
         await users.Map.PutAsync(1, new User("a", 9));
-        await store.PutAsync("users/r/00000000000000000001", "no user");
+        await store.CorrectAsync("users", 1, "no user");
         Assert.That(async () => await users.Map.UpdateAsync(1, old => old), Refused(LoomErrorCode.UnreadableRecord));
         await users.Map.PutAsync(1, new User("a", 1));
         Assert.That(await users.ByAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }));
@@ -217,8 +188,8 @@ internal sealed class LoomIndexTests
         string[] names = ["new", "checked", "paid"];
         foreach (bool unique in new[] { true, false })
         {
-            newer.AddIndex($"{unique}", stage => names[(int)stage], unique);
-            older.AddIndex($"{unique}", stage => names[..2][(int)stage], unique);
+            newer.AddIndex($"{unique}", stage => names[(int)stage], unique, "the name");
+            older.AddIndex($"{unique}", stage => names[..2][(int)stage], unique, "the name");
         }
 
         await newer.PutAsync(1, byName ? LaterStage.Checked : LaterStage.Paid);
@@ -234,24 +205,7 @@ internal sealed class LoomIndexTests
                 }),
             }
         );
-        Assert.That(store.RawKeys("m/i/"), Has.Length.EqualTo(way == "put" ? 2 : 0).And.All.Contains("/new"));
-    }
-
-    [Test]
-    [Category(Tier.Slow)]
-    public async Task The_entries_of_an_unreadable_record_are_found_among_more_than_a_transaction_may_read()
-    {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        LoomMap<int, int> map = new(store, "m");
-        LoomIndex<int, int, int> index = map.AddListIndex("n", n => Enumerable.Range(40 * n, 40));
-        for (int key = 0; key <= 400; key++)
-        {
-            await map.PutAsync(key, key);
-        }
-
-        await store.PutAsync("m/r/00000000000000000400", "no number");
-        await map.DeleteAsync(400);
-        Assert.That(await index.All().CountAsync(), Is.EqualTo(16_000));
+        Assert.That(store.Entries("m"), Has.Length.EqualTo(way == "put" ? 2 : 0).And.All.EndWith("=new"));
     }
 
     private static async Task WriteAtRandomAsync(ILoomReplica store, int seed)

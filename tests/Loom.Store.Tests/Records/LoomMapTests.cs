@@ -62,6 +62,7 @@ internal sealed class LoomMapTests
         map.AddIndex("u", number => number, unique: true);
         await map.PutAsync(("x\0", 42, -1, Guid.AllBitsSet, DateTimeOffset.UnixEpoch, DateOnly.MinValue, true), 7);
 
+        const string Listed = "\0\u0016\0\u001400000000000000000007";
         string id = string.Join(
             '\0',
             "x\u0001\u0001",
@@ -74,7 +75,15 @@ internal sealed class LoomMapTests
         );
         Assert.That(
             store.RawKeys(),
-            Is.EqualTo(new[] { $"a/b/i/n/00000000000000000007\0{id}", "a/b/i/u/00000000000000000007\0", $"a/b/r/{id}" })
+            Is.EqualTo(
+                new[]
+                {
+                    $"a/b/i/.entries/{id}\0\uFFFD\0\vn:nf67194c3{Listed}\0\vu:uf67194c3{Listed}",
+                    $"a/b/i/n:nf67194c3/00000000000000000007\0{id}",
+                    $"a/b/i/u:uf67194c3/00000000000000000007\0{id}",
+                    $"a/b/r/{id}",
+                }
+            )
         );
     }
 

@@ -43,7 +43,13 @@ internal sealed class MapVersionTests
         User newer = new("bob", 13);
         ILoomReplica old = BeforeFirstTransaction(store, async () => await Second(store).PutAsync(1, newer));
 
-        Assert.That(() => Writes[way](old, Plain(old)), Refused(LoomErrorCode.OutdatedMap));
+        // The conditional put first meets another revision, and returns null. At the new revision it is refused too.
+        await (way == "unchanged" ? Writes[way](old, Plain(old)) : Task.CompletedTask);
+        Revision now = store.Status.Revision;
+        Assert.That(
+            () => way == "unchanged" ? Plain(old).PutIfUnchangedAsync(1, newer, now) : Writes[way](old, Plain(old)),
+            Refused(LoomErrorCode.OutdatedMap)
+        );
         Assert.That(Second(store).Get(1), Is.EqualTo(newer));
         Assert.That(store.RawKeys(), Has.Length.EqualTo(1));
     }

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Serialization;
 using Loom.Raft;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.TestSupport;
 using NUnit.Framework;
 using NUnit.Framework.Constraints;
@@ -45,8 +46,28 @@ internal static class Shop
             .. store
                 .Range(new RangeQuery(KeyRange.Prefix(prefix)))
                 .KeyValues.Select(p => Encoding.UTF8.GetString(p.Key.Span))
-                .Where(key => key.Split('/')[^1] is not (".definition" or ".checked")),
+                .Where(key => !key.Contains("/.indexes/") && !key.EndsWith("/.version", StringComparison.Ordinal)),
         ];
+
+    /// <summary>The stored entries of a map, each as <c>index=value</c>.</summary>
+    public static string[] Entries(this ILoomReplica store, string map) =>
+        [
+            .. from key in store.RawKeys($"{map}/i/")
+            let parts = key[(map.Length + 3)..].Split('/', 2)
+            where !parts[0].StartsWith('.')
+            select $"{IndexDefinition.NameOf(parts[0])}={parts[1].Split('\0')[0]}",
+        ];
+
+    /// <summary>Writes a record as <c>loom map put</c> does.</summary>
+    public static Task CorrectAsync(this ILoomStore store, string map, int key, string json) =>
+        store.PutAsync(
+            new PutOperation(Encoding.UTF8.GetBytes(RecordKey(map, key)), Encoding.UTF8.GetBytes(json))
+            {
+                IndexedValues = IndexedValues.Correction,
+            }
+        );
+
+    public static string RecordKey(string map, int key) => $"{map}/r/{key:d20}";
 
     /// <summary>Moves cluster time, and ends the leases that are due then.</summary>
     public static async Task PassAsync(this LoomStore store, ImmediateNode node, TimeSpan time)

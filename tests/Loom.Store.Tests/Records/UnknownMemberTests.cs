@@ -106,12 +106,14 @@ public sealed partial class UnknownMemberTests
             new() { JsonOptions = hasContext ? SiteJson.Default.Options : null }
         );
         LoomMap<string, Site> map = new(store, "m");
-        if (hasIndex)
+        await store.PutAsync(Key, Stored);
+
+        // The store refuses a put by the plain key once the map has an index.
+        if (hasIndex && !way.EndsWith("key", StringComparison.Ordinal))
         {
-            map.AddIndex("size", site => site.Size);
+            await map.AddIndex("size", site => site.Size).RebuildAsync();
         }
 
-        await store.PutAsync(Key, Stored);
         await Updates[way](store, map);
         Assert.That(
             store.Get<string>(Key),

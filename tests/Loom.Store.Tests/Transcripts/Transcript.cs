@@ -137,19 +137,12 @@ internal sealed class Transcript : IDisposable
         return results[0];
     }
 
-    private static readonly OperationLimits Limits = OperationLimits.Of(128);
-
     /// <summary>
     /// Checked as the facade checks it, and applied all the same when its bytes can be read: both must say alike.
     /// </summary>
     private string Propose(Command command)
     {
-        RequestError? fault = RequestChecks.CheckForm(command, Limits) ?? RequestChecks.CheckKeys(command);
-        if (fault?.Code == LoomErrorCode.TooManyOperations)
-        {
-            return $"refused: {fault?.Code}"; // apply takes what any member may accept
-        }
-
+        RequestError? fault = RequestChecks.CheckForm(command) ?? RequestChecks.CheckKeys(command);
         ApplyResult result = Apply(command);
         if (fault is not null && result.Outcome.Code != (int)fault.Value.Code)
         {
@@ -242,7 +235,7 @@ internal sealed class Transcript : IDisposable
             return Propose(new TransactionCommand(transaction));
         }
 
-        if (OperationChecks.CheckForm(transaction, Limits) is { } fault)
+        if (OperationChecks.CheckForm(transaction) is { } fault)
         {
             return $"refused: {fault.Code}";
         }
@@ -376,13 +369,6 @@ internal sealed class Transcript : IDisposable
                     break;
                 case "get":
                     branch.Add(new RangeOperation(Query(words)));
-                    break;
-                case "puts": // puts N: a put of N different keys, to reach limits
-                    for (int i = 0; i < int.Parse(words[1], CultureInfo.InvariantCulture); i++)
-                    {
-                        branch.Add(new PutOperation(Bytes("n" + i.ToString(CultureInfo.InvariantCulture)), Bytes("v")));
-                    }
-
                     break;
                 case "txn":
                     branch.Add(

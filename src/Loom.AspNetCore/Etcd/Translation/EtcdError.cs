@@ -146,6 +146,7 @@ internal static class EtcdError
             or LoomErrorCode.Conflict
             or LoomErrorCode.UnreadableRecord
             or LoomErrorCode.Overflow
+            or LoomErrorCode.RecordExists
             or LoomErrorCode.OutdatedMap
             or LoomErrorCode.IndexNotBuilt
             or LoomErrorCode.InvalidConfiguration => (StatusCode.Unknown, ""),

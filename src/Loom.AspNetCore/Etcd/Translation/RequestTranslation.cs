@@ -109,7 +109,7 @@ internal static class RequestTranslation
         Wire.TxnRequest request,
         int maxOperations,
         long maxBytes = 0,
-        Operation? empty = null
+        bool isLoomClient = false
     )
     {
         int used = Math.Max(request.Compare.Count, Math.Max(request.Success.Count, request.Failure.Count));
@@ -127,9 +127,9 @@ internal static class RequestTranslation
         }
 
         return new Transaction(
-            Compares(request.Compare),
-            Operations(request.Success, maxOperations - used, empty),
-            Operations(request.Failure, maxOperations - used, empty)
+            Compares(request.Compare, isLoomClient),
+            Operations(request.Success, maxOperations - used, isLoomClient),
+            Operations(request.Failure, maxOperations - used, isLoomClient)
         )
         {
             MaxBytes = maxBytes,
@@ -158,7 +158,7 @@ internal static class RequestTranslation
     private static List<Operation> Operations(
         RepeatedField<Wire.RequestOp> operations,
         int maxOperations,
-        Operation? empty
+        bool isLoomClient
     )
     {
         List<Operation> list = new(operations.Count);
@@ -171,11 +171,11 @@ internal static class RequestTranslation
                     Wire.RequestOp.RequestOneofCase.RequestPut => Put(operation.RequestPut),
                     Wire.RequestOp.RequestOneofCase.RequestDeleteRange => Delete(operation.RequestDeleteRange),
                     Wire.RequestOp.RequestOneofCase.RequestTxn => new NestedOperation(
-                        Txn(operation.RequestTxn, maxOperations, empty: empty)
+                        Txn(operation.RequestTxn, maxOperations, isLoomClient: isLoomClient)
                     ),
 
                     // An operation that is none: etcd says "key not found". Loom's own client gives it a meaning.
-                    _ => empty ?? throw EtcdError.Refused(LoomErrorCode.KeyNotFound),
+                    _ => isLoomClient ? new ConflictOperation() : throw EtcdError.Refused(LoomErrorCode.KeyNotFound),
                 }
             );
         }
@@ -183,12 +183,17 @@ internal static class RequestTranslation
         return list;
     }
 
-    private static List<Compare> Compares(RepeatedField<Wire.Compare> compares)
+    private static List<Compare> Compares(RepeatedField<Wire.Compare> compares, bool isLoomClient)
     {
         List<Compare> list = new(compares.Count);
         foreach (Wire.Compare compare in compares)
         {
-            if (Translate(compare) is { } translated)
+            if (isLoomClient && (CompareTarget)compare.Target == Compare.CountTarget)
+            {
+                KeyRange keys = Keys(compare.Key, compare.RangeEnd);
+                list.Add(new Compare(keys, Compare.CountTarget, (CompareOperator)compare.Result, compare.Version));
+            }
+            else if (Translate(compare) is { } translated)
             {
                 list.Add(translated);
             }

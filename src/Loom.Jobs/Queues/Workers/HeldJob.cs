@@ -199,7 +199,12 @@ internal sealed class HeldJob : IAsyncDisposable
         Operation[] otherwise = own.Compares.Count == 0 ? [] : [new NestedOperation(new(guards, [], []))];
         Transaction whole = isShared
             ? new(guards, writes, []) { History = lease.History }
-            : new([.. guards, .. own.Compares], [.. own.Success, .. writes], otherwise) { History = lease.History };
+            : new([.. guards, .. own.Compares], [.. own.Success, .. writes], otherwise)
+            {
+                History = lease.History,
+                Losses = own.Losses,
+                RunMilliseconds = own.RunMilliseconds,
+            };
         ValueTask<TransactionResult> TryAsync() =>
             new(isShared ? Worker.Shared.RunAsync(whole).WaitAsync(token) : Store.TransactAsync(whole, null, token));
         try

@@ -1,0 +1,167 @@
+using System.Globalization;
+using System.Threading.Channels;
+using Loom.Store.Diagnostics;
+using Loom.Store.Locks;
+using Loom.Store.Model;
+using Loom.Store.Records;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Hosting;
+
+/// <summary>
+/// Keeps the indexes of one declared map right (X7). It announces which indexes this process has, and stores their
+/// definitions. Of all processes that have an index, the one that has run longest does the work on it (<see cref="IndexWork"/>).
+/// That choice only saves work, so it needs no fence.
+/// </summary>
+internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, RenewedLease lease, ILogger? log)
+{
+    /// <summary>It looks at least so often, also if no watch has reported a change.</summary>
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Lets the writes of old servers add up, so that one request indexes many.</summary>
+    private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(20);
+
+    private readonly Channel<bool> changes = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
+    );
+    private readonly IndexWork[] work = [.. map.All.Select(index => new IndexWork(store, map, index, log))];
+    private readonly byte[] ownKey =
+    [
+        .. map.Keys.Processes.Start.Span,
+        .. KeyText.Bytes(lease.Id.ToString("x", CultureInfo.InvariantCulture)),
+    ];
+    private string? lastError;
+
+    /// <summary>Ends only when the token is cancelled, and throws nothing.</summary>
+    public async Task RunAsync(CancellationToken ending)
+    {
+        map.Declaration!.Suspected += Wake;
+        for (int failures = 0; !ending.IsCancellationRequested; )
+        {
+            try
+            {
+                await Task.Delay(failures == 0 ? TimeSpan.Zero : Retries.Doubled(FirstPause, failures), ending)
+                    .ConfigureAwait(false);
+                await FollowAsync(ending).ConfigureAwait(false);
+            }
+            catch (Exception error) when (!ending.IsCancellationRequested)
+            {
+                failures = lastError is null ? 1 : failures + 1;
+                await ReportAsync(error).ConfigureAwait(false);
+            }
+            catch (Exception) when (ending.IsCancellationRequested)
+            {
+                // The host stops, or the lease is lost.
+            }
+        }
+
+        map.Declaration.Suspected -= Wake;
+    }
+
+    private void Wake() => changes.Writer.TryWrite(true);
+
+    private async ValueTask ReportAsync(Exception error)
+    {
+        if (error is LoomException { Code: LoomErrorCode.LeaseNotFound })
+        {
+            await lease.LoseAsync("its lease has ended").ConfigureAwait(false);
+        }
+        else if (error.Message != lastError)
+        {
+            log?.LogWarning(
+                StoreEvents.IndexWorkFailed,
+                "The indexes of the map {Map} could not be maintained. This is tried again: {Message}",
+                map.Name,
+                error.Message
+            );
+        }
+
+        lastError = error.Message;
+    }
+
+    /// <summary>Looks at the map after each change that matters. It ends only with an exception.</summary>
+    private async Task FollowAsync(CancellationToken ending)
+    {
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(ending);
+        Revision from = (await store.ReadBarrierAsync(ending).ConfigureAwait(false)).Next;
+        KeyRange[] ranges =
+        [
+            map.Keys.IndexStates,
+            map.Keys.Processes,
+            .. map.All.Select(index => map.Keys.Pending(index.Id)),
+        ];
+        Task[] watches = Array.ConvertAll(ranges, range => WatchAsync(range, from, stop.Token));
+        try
+        {
+            while (true)
+            {
+                await LookAsync(ending).ConfigureAwait(false);
+                lastError = null;
+                await Task.Delay(ShortestWait, ending).ConfigureAwait(false);
+                await WaitAsync(ending).ConfigureAwait(false);
+                await (Array.Find(watches, watch => watch.IsCompleted) ?? Task.CompletedTask).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            await stop.CancelAsync().ConfigureAwait(false);
+            await Task.WhenAll(watches).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task WatchAsync(KeyRange range, Revision from, CancellationToken ct)
+    {
+        try
+        {
+            await foreach (WatchBatch _ in store.WatchAsync(range, from, ct).ConfigureAwait(false))
+            {
+                Wake();
+            }
+        }
+        finally
+        {
+            Wake();
+        }
+    }
+
+    private async Task WaitAsync(CancellationToken ending)
+    {
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(ending);
+        limit.CancelAfter(LongestWait);
+        await ((Task)changes.Reader.ReadAsync(limit.Token).AsTask()).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing
+        );
+        ending.ThrowIfCancellationRequested();
+    }
+
+    private async Task LookAsync(CancellationToken ct)
+    {
+        if (await store.GetAsync(ownKey, ReadConsistency.Local, ct).ConfigureAwait(false) is null)
+        {
+            await store
+                .PutAsync(ownKey.AsMemory(), IndexDefinitions.WriteProcess(map).AsMemory(), new LeaseId(lease.Id), ct)
+                .ConfigureAwait(false);
+        }
+
+        await new IndexDefinitions(store, map).SynchronizeAsync(ct).ConfigureAwait(false);
+        RangeResult processes = await store
+            .RangeAsync(map.Keys.Processes, ReadConsistency.Local, ct)
+            .ConfigureAwait(false);
+        StoredIndex[] stored = await map.ReadStoredAsync(new Reader(store), ct).ConfigureAwait(false);
+        foreach (IndexWork one in work)
+        {
+            KeyValue? oldest = processes
+                .KeyValues.Where(process => IndexDefinitions.ProcessHas(process, one.Id))
+                .MinBy(process => process.CreateRevision);
+            if (
+                oldest?.Key.Span.SequenceEqual(ownKey) == true
+                && Array.Find(stored, index => index.Id == one.Id) is { } state
+            )
+            {
+                await one.DoAsync(state, ct).ConfigureAwait(false);
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Finds records that share a value of a unique index. The store refuses a write that would make them, but records may be
+/// older than the index, or come from a writer without it.
+/// </summary>
+internal static class Duplicates
+{
+    /// <summary>Beyond so many records, the index is hardly meant to be unique.</summary>
+    public const int MaxRecords = 100_000;
+
+    private const int FirstStep = 1024;
+
+    /// <summary>For each such value, the ids of its records. The entries of one value follow each other.</summary>
+    public static async Task<List<string[]>> FindAsync(
+        ILoomStore store,
+        MapKeys keys,
+        string index,
+        CancellationToken ct
+    )
+    {
+        KeyRange entries = keys.Entries(index);
+        Revision at = await store.ReadBarrierAsync(ct).ConfigureAwait(false);
+        List<string[]> groups = [];
+        List<string> owners = [];
+        ReadOnlyMemory<byte> value = default;
+        int listed = 0;
+        RangeQuery first = new(entries) { Revision = at, Limit = FirstStep };
+        await foreach (KeyValue entry in Scan.PairsAsync(new(store), first, ct).ConfigureAwait(false))
+        {
+            ReadOnlyMemory<byte> next = entry.Key[entries.Start.Length..^(entry.Value.Length + 1)];
+            if (!next.Span.SequenceEqual(value.Span) || MapKeys.HasNull(next.Span))
+            {
+                EndGroup();
+            }
+
+            value = next;
+            owners.Add(KeyText.Of(entry.Value));
+            if (listed + owners.Count >= MaxRecords)
+            {
+                break;
+            }
+        }
+
+        EndGroup();
+        return groups;
+
+        void EndGroup()
+        {
+            if (owners.Count > 1)
+            {
+                groups.Add([.. owners]);
+                listed += owners.Count;
+            }
+
+            owners.Clear();
+        }
+    }
+}

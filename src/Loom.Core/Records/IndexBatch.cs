@@ -1,0 +1,90 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Records;
+
+/// <summary>Some records of a map that follow each other, with what the store has for them in one index, all at one revision.</summary>
+internal sealed class IndexBatch
+{
+    private const int MaxRecords = 256;
+
+    private readonly MapKeys keys;
+    private readonly IndexLayout index;
+    private readonly Dictionary<string, IndexValues?> stored = [];
+    private readonly HashSet<string> pending = [];
+
+    private IndexBatch(MapKeys keys, IndexLayout index, IReadOnlyList<KeyValue> records, KeyRange? rest)
+    {
+        this.keys = keys;
+        this.index = index;
+        Records = records;
+        Rest = rest;
+    }
+
+    public IReadOnlyList<KeyValue> Records { get; }
+
+    /// <summary>The keys of the records that follow, or null if these are the last.</summary>
+    public KeyRange? Rest { get; }
+
+    /// <summary>Reads the first records of a range, at the newest revision that the store has.</summary>
+    public static async ValueTask<IndexBatch> ReadAsync(
+        ILoomStore store,
+        MapKeys keys,
+        IndexLayout index,
+        KeyRange range,
+        CancellationToken ct
+    )
+    {
+        RangeQuery query = new(range) { Limit = MaxRecords };
+        RangeResult step = (
+            await Scan.StepAsync(new(store), query, [], ReadConsistency.Local, ct).ConfigureAwait(false)
+        )[0];
+        IndexBatch batch = new(keys, index, step.KeyValues, Scan.After(query, step)?.Range);
+        if (step.KeyValues.Count > 0)
+        {
+            await batch.ReadEntriesAsync(store, step.Revision, ct).ConfigureAwait(false);
+        }
+
+        return batch;
+    }
+
+    public static bool AreSame(IndexValues one, IndexValues? other) =>
+        one.Values.Select(KeyText.Of).ToHashSet().SetEquals(other?.Values.Select(KeyText.Of) ?? []);
+
+    public bool IsPending(KeyValue record) => pending.Contains(IdOf(record));
+
+    /// <summary>
+    /// Whether the selector gives other values than the record has entries for. A record that this process cannot read was
+    /// indexed by one that can, and so counts as right.
+    /// </summary>
+    public bool Differs(KeyValue record) =>
+        !IsPending(record)
+        && index.TryValuesOf(record) is { } values
+        && !AreSame(values, stored.GetValueOrDefault(IdOf(record)));
+
+    private string IdOf(KeyValue record) => KeyText.Of(keys.IdOf(record.Key));
+
+    /// <summary>Lists and marks are in the order of their records, so one range has those of the batch.</summary>
+    private async ValueTask ReadEntriesAsync(ILoomStore store, Revision at, CancellationToken ct)
+    {
+        ReadOnlyMemory<byte> first = keys.IdOf(Records[0].Key);
+        ReadOnlyMemory<byte> last = keys.IdOf(Records[^1].Key);
+        KeyRange lists = new(keys.ListPrefix(first.Span), KeyRange.Prefix(keys.ListPrefix(last.Span)).End);
+        KeyRange marks = new(keys.Pending(index.Id, first.Span), keys.Pending(index.Id, [.. last.Span, 0]));
+        RangeResult[] found = await RangeBatch
+            .ReadAsync(
+                store,
+                [new(lists) { Revision = at, KeysOnly = true }, new(marks) { Revision = at, KeysOnly = true }],
+                ReadConsistency.AtLeast(at),
+                ct
+            )
+            .ConfigureAwait(false);
+        foreach (KeyValue list in found[0].KeyValues)
+        {
+            (ReadOnlyMemory<byte> id, List<IndexValues> values) = keys.ReadList(list.Key);
+            stored[KeyText.Of(id)] = values.Find(one => one.Index == index.Id);
+        }
+
+        int markLength = keys.Pending(index.Id, []).Length;
+        pending.UnionWith(found[1].KeyValues.Select(mark => KeyText.Of(mark.Key[markLength..])));
+    }
+}

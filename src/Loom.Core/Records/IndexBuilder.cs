@@ -1,0 +1,180 @@
+using System.Text;
+using Loom.Store.Model;
+using static Loom.LowLevel.Conditions;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Gives stored records their entries in one index, while others go on writing (X7). Each record is indexed under the
+/// condition that it is still the one that was read. If it is not, the write that has changed it has either brought the
+/// entries itself, or left a pending mark. So any number of builders may run at once.
+/// </summary>
+internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout index)
+{
+    /// <summary>Leaves room for the rest of a request, whose limit is 1.5 MiB by default.</summary>
+    private const int MaxRequestBytes = 512 << 10;
+    private const int PendingStep = 100;
+
+    private MapKeys Keys => map.Keys;
+
+    /// <summary>
+    /// Makes the index agree with all records. One that is built already is only compared with them, and serves on until a
+    /// difference is found. The index must be defined.
+    /// </summary>
+    /// <returns>How many records were indexed.</returns>
+    public async Task<long> BuildAsync(CancellationToken ct)
+    {
+        StoredIndex[] all = await map.ReadStoredAsync(new Reader(store), ct).ConfigureAwait(false);
+        StoredIndex stored = Array.Find(all, one => one.Id == index.Id) ?? throw IndexErrors.Dropped(map, index);
+        long indexed = 0;
+        for (KeyRange? rest = Keys.Records; rest is { } range; )
+        {
+            IndexBatch batch = await IndexBatch.ReadAsync(store, Keys, index, range, ct).ConfigureAwait(false);
+
+            // The lists may still name the entries of an earlier index with this id, so a first build trusts none.
+            KeyValue[] wrong = [.. batch.Records.Where(record => !stored.IsBuilt || batch.Differs(record))];
+            if (wrong.Length > 0 && stored.IsBuilt && indexed == 0)
+            {
+                await SetAsync(stored, [Delete(MapKeys.Built)], ct).ConfigureAwait(false);
+            }
+
+            await ReindexAsync(stored, wrong, ct).ConfigureAwait(false);
+            indexed += wrong.Length;
+            rest = batch.Rest;
+        }
+
+        indexed += await IndexPendingAsync(ct).ConfigureAwait(false);
+        if (!stored.IsBuilt || indexed > 0)
+        {
+            await SetAsync(stored, [Put(MapKeys.Built, ""), Delete(MapKeys.Problem)], ct).ConfigureAwait(false);
+        }
+
+        return indexed;
+    }
+
+    /// <summary>Indexes the records that are pending. One that this process cannot read keeps its mark.</summary>
+    /// <returns>How many it has indexed.</returns>
+    public async Task<long> IndexPendingAsync(CancellationToken ct)
+    {
+        long indexed = 0;
+        KeyRange marks = Keys.Pending(index.Id);
+        RangeQuery first = new(marks) { Limit = PendingStep, KeysOnly = true };
+        await foreach (
+            KeyValue[] some in Scan.PairsAsync(new(store), first, ct).Chunk(PendingStep).ConfigureAwait(false)
+        )
+        {
+            IEnumerable<byte[]> records = some.Select(mark => Keys.Record(mark.Key.Span[marks.Start.Length..]));
+            indexed += await IndexAsync(records, ct).ConfigureAwait(false);
+        }
+
+        return indexed;
+    }
+
+    /// <summary>Indexes the records with these keys, as far as they exist and this process can read them.</summary>
+    /// <returns>How many it has indexed.</returns>
+    public async Task<long> IndexAsync(IEnumerable<byte[]> records, CancellationToken ct)
+    {
+        KeyValue?[] found = await new Reader(store).GetManyAsync(records, default, ct).ConfigureAwait(false);
+        List<(KeyValue Record, IndexValues Values)> readable = [];
+        foreach (KeyValue record in found.OfType<KeyValue>())
+        {
+            if (index.TryValuesOf(record) is { } values && IndexBatch.AreSame(values, index.TryValuesOf(record)))
+            {
+                readable.Add((record, values));
+            }
+        }
+
+        await SendAsync([], readable, ct).ConfigureAwait(false);
+        return readable.Count;
+    }
+
+    /// <summary>Finds the records that share a value of a unique index, and notes the result for <c>loom doctor</c>.</summary>
+    /// <returns>The error that lists them, or null if there are none.</returns>
+    public async Task<UniqueViolationException?> FindDuplicatesAsync(CancellationToken ct)
+    {
+        List<string[]> groups = await Duplicates.FindAsync(store, Keys, index.Id, ct).ConfigureAwait(false);
+        UniqueViolationException? error = groups.Count == 0 ? null : IndexErrors.HasDuplicates(map, index, groups);
+        await NoteAsync(MapKeys.Duplicates, error?.Text, ct).ConfigureAwait(false);
+        return error;
+    }
+
+    /// <summary>Keeps a text beside the definition, or deletes it. It writes only if that changes something.</summary>
+    public async Task NoteAsync(string state, string? text, CancellationToken ct)
+    {
+        KeyValue? old = await store
+            .GetAsync(Keys.State(index.Id, state), ReadConsistency.Local, ct)
+            .ConfigureAwait(false);
+        if ((old is null ? null : KeyText.Of(old.Value)) != text)
+        {
+            Transaction note = new(
+                [Exists(Keys.Definition(index.Id))],
+                [text is null ? Delete(state) : Put(state, text)],
+                []
+            );
+            await store.TransactAsync(note, null, ct).ConfigureAwait(false);
+        }
+    }
+
+    private PutOperation Put(string state, string text) =>
+        new(Keys.State(index.Id, state), Encoding.UTF8.GetBytes(text));
+
+    private DeleteOperation Delete(string state) => new(KeyRange.Single(Keys.State(index.Id, state)));
+
+    /// <summary>A drop deletes the entries that this run has written, even if the index is then defined again.</summary>
+    private Compare IsSame(StoredIndex stored) => CreateRevision(Keys.Definition(index.Id)) == stored.Created;
+
+    private async Task SetAsync(StoredIndex stored, Operation[] writes, CancellationToken ct)
+    {
+        TransactionResult result = await store
+            .TransactAsync(new([IsSame(stored)], writes, []), null, ct)
+            .ConfigureAwait(false);
+        if (!result.Succeeded)
+        {
+            throw IndexErrors.Dropped(map, index);
+        }
+    }
+
+    private Task ReindexAsync(StoredIndex stored, KeyValue[] records, CancellationToken ct) =>
+        SendAsync([IsSame(stored)], [.. records.Select(record => (record, StableValuesOf(record)))], ct);
+
+    /// <summary>A property that an old record lacks may get a new default at each read, such as a new Guid.</summary>
+    private IndexValues StableValuesOf(KeyValue record) =>
+        index.ValuesOf(record) is var values && IndexBatch.AreSame(values, index.ValuesOf(record))
+            ? values
+            : throw IndexErrors.Unstable(map, index, KeyText.Of(record.Key));
+
+    private async Task SendAsync(
+        Compare[] conditions,
+        List<(KeyValue Record, IndexValues Values)> records,
+        CancellationToken ct
+    )
+    {
+        List<Operation> writes = [];
+        long bytes = 0;
+        for (int i = 0; i < records.Count; i++)
+        {
+            (KeyValue record, IndexValues values) = records[i];
+            PutOperation put = new(record.Key, default)
+            {
+                IndexedValues = new IndexedValues(IndexedWrite.Reindex, [values]).Write(),
+            };
+            writes.Add(new NestedOperation(new([ModRevision(record.Key) == record.ModRevision], [put], [])));
+            bytes += (2 * record.Key.Length) + put.IndexedValues.Length;
+            if (bytes < MaxRequestBytes && i + 1 < records.Count)
+            {
+                continue;
+            }
+
+            TransactionResult result = await store
+                .TransactAsync(new(conditions, writes, []), null, ct)
+                .ConfigureAwait(false);
+            if (!result.Succeeded)
+            {
+                throw IndexErrors.Dropped(map, index);
+            }
+
+            writes = [];
+            bytes = 0;
+        }
+    }
+}

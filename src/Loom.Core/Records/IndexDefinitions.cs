@@ -1,0 +1,133 @@
+using System.Text;
+using Loom.Store.Model;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Brings the stored definitions of a map's indexes into line with what the running processes have declared (X7). Each
+/// method is one transaction, and is safe to repeat from any process.
+/// </summary>
+internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
+{
+    private MapKeys Keys => map.Keys;
+
+    /// <summary>The value of a process's key in <see cref="MapKeys.Processes"/>.</summary>
+    public static byte[] WriteProcess(MapIndexes map) =>
+        Encoding.UTF8.GetBytes(string.Join('/', map.All.Select(index => index.Id)));
+
+    public static bool ProcessHas(KeyValue process, string index) =>
+        KeyText.Of(process.Value).Split('/').Contains(index);
+
+    /// <summary>For a declared map: defines its indexes, and retires those that the application does not need any more.</summary>
+    public Task<bool> SynchronizeAsync(CancellationToken ct) =>
+        ChangeAsync(
+            async (t, seen) =>
+            {
+                foreach (IndexLayout own in map.All)
+                {
+                    await DefineAsync(t, seen, own).ConfigureAwait(false);
+                }
+
+                foreach (StoredIndex other in seen.Indexes.Where(stored => !map.Has(stored.Id)))
+                {
+                    Retire(t, seen, other);
+                }
+            },
+            ct
+        );
+
+    /// <summary>For any other map: defines its indexes if it has no records yet, because then there is nothing to build.</summary>
+    public Task<bool> DefineIfEmptyAsync(CancellationToken ct) =>
+        ChangeAsync(
+            async (t, seen) =>
+            {
+                if (!await t.Reader.HasAnyAsync(Keys.Records).ConfigureAwait(false))
+                {
+                    foreach (IndexLayout own in map.All)
+                    {
+                        await DefineAsync(t, seen, own).ConfigureAwait(false);
+                    }
+                }
+            },
+            ct
+        );
+
+    public Task<bool> DefineAsync(IndexLayout index, CancellationToken ct) =>
+        ChangeAsync((t, seen) => DefineAsync(t, seen, index), ct);
+
+    /// <summary>Drops the stored indexes that match. The store deletes their entries in the same revision.</summary>
+    public Task<bool> DropAsync(Func<StoredIndex, bool> matches, CancellationToken ct) =>
+        ChangeAsync(
+            (t, seen) =>
+            {
+                foreach (StoredIndex stored in seen.Indexes.Where(matches))
+                {
+                    t.Delete(Keys.Definition(stored.Id));
+                }
+
+                return ValueTask.CompletedTask;
+            },
+            ct
+        );
+
+    private async ValueTask DefineAsync(LoomTransaction t, Seen seen, IndexLayout own)
+    {
+        StoredIndex? stored = Array.Find(seen.Indexes, one => one.Id == own.Id);
+        if (stored is null)
+        {
+            t.Put(Keys.Definition(own.Id).AsMemory(), own.Definition.Write());
+            if (!await t.Reader.HasAnyAsync(Keys.Records).ConfigureAwait(false))
+            {
+                t.Put(Keys.State(own.Id, MapKeys.Built).AsMemory(), default);
+            }
+        }
+
+        // Earlier, it would stop the servers of the version before.
+        if (own.Definition.IsUnique && stored?.IsEnforced != true && seen.Processes.All(one => ProcessHas(one, own.Id)))
+        {
+            t.Put(Keys.State(own.Id, MapKeys.Enforced).AsMemory(), default);
+        }
+    }
+
+    /// <summary>An enforced index goes only if the application says so. Merely forgetting it must not allow duplicates.</summary>
+    private void Retire(LoomTransaction t, Seen seen, StoredIndex other)
+    {
+        if (other.IsEnforced && !map.Retires(other))
+        {
+            return;
+        }
+
+        bool isUsed = seen.Processes.Any(process => ProcessHas(process, other.Id));
+        bool awaitsSuccessor = map.All.Any(own =>
+            own.Name == other.Name && !Array.Exists(seen.Indexes, stored => stored.Id == own.Id && stored.IsBuilt)
+        );
+        if (!isUsed && !awaitsSuccessor)
+        {
+            t.Delete(Keys.Definition(other.Id));
+        }
+        else if (other.IsEnforced)
+        {
+            t.Delete(Keys.State(other.Id, MapKeys.Enforced));
+        }
+    }
+
+    /// <returns>Whether it has written anything.</returns>
+    private async Task<bool> ChangeAsync(Func<LoomTransaction, Seen, ValueTask> change, CancellationToken ct)
+    {
+        bool writes = false;
+        await store.ReadBarrierAsync(ct).ConfigureAwait(false);
+        CommitLoop loop = Writer.Of(store).Loop with { Timeout = map.Timeout, IsFresh = true };
+        await loop.RunAsync(RunOnceAsync, ct).ConfigureAwait(false);
+        return writes;
+
+        async ValueTask RunOnceAsync(LoomTransaction t)
+        {
+            StoredIndex[] indexes = await map.ReadStoredAsync(t.Reader, ct).ConfigureAwait(false);
+            RangeResult processes = await t.RangeAsync(Keys.Processes).ConfigureAwait(false);
+            await change(t, new Seen(indexes, processes.KeyValues)).ConfigureAwait(false);
+            writes = t.Reads.Writes.Count > 0;
+        }
+    }
+
+    private sealed record Seen(StoredIndex[] Indexes, IReadOnlyList<KeyValue> Processes);
+}

@@ -1,0 +1,112 @@
+using System.Globalization;
+using Loom.Store.Model;
+
+namespace Loom.Store.Records;
+
+/// <summary>Faults of indexes: cause, outcome, fix, in that order.</summary>
+internal static class IndexErrors
+{
+    private const int GroupsInMessage = 20;
+    private const int RecordsInGroup = 5;
+
+    public static UniqueViolationException Taken(MapIndexes map, IndexLayout index, string id, string owner) =>
+        Violation(
+            $"The record {Show(map, id)} needs a value of the unique index '{index.Name}' that the record {Show(map, owner)} has. Nothing was applied. Choose another value, or change that record in the same transaction.",
+            map,
+            index,
+            [
+                [id, owner],
+            ]
+        );
+
+    public static UniqueViolationException HasDuplicates(MapIndexes map, IndexLayout index, List<string[]> groups)
+    {
+        IEnumerable<string> shown = groups
+            .Take(GroupsInMessage)
+            .Select(group => string.Join(" and ", group.Take(RecordsInGroup).Select(id => Show(map, id))));
+        return Violation(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"In the unique index '{index.Name}' of the map '{map.Name}', {groups.Count:N0} values have more than one record: {string.Join("; ", shown)}{(groups.Count > GroupsInMessage ? "; and more" : "")}. Queries find them all, and no further record can take these values. Change or delete all but one record of each. RebuildAsync lists them all in its exception."
+            ),
+            map,
+            index,
+            groups
+        );
+    }
+
+    public static LoomException Lacks(MapIndexes map, StoredIndex stored) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            map.All.FirstOrDefault(own => own.Name == stored.Name) is { } own
+                    ? $"The index '{stored.Name}' of the map '{map.Name}' is stored as ({stored.Definition}), and this object has it as ({own.Definition}). Nothing was applied. Use the application's own declaration of the map. If you mean to change the index, call its RebuildAsync, or register the map with AddMap."
+                : map.IsDeclared
+                    ? $"The map '{map.Name}' has the index '{stored.Name}' ({stored.Definition}), and this version of the application lacks it, so it could write duplicates. Nothing was applied. Add it with AddIndex. If you mean to remove it, call RemoveIndex(\"{stored.Name}\") in the map's constructor, or DropIndexAsync once."
+                : $"The map '{map.Name}' has the index '{stored.Name}' ({stored.Definition}), and this object lacks it. Nothing was applied. Each call of store.Map makes a new object without indexes, so use the one that has them all. If you mean to remove the index, call DropIndexAsync."
+        );
+
+    public static LoomException NotBuilt(MapIndexes map, IndexLayout index, string? problem) =>
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            problem is not null
+                    ? $"The index '{index.Name}' of the map '{map.Name}' cannot be built. Nothing was read or applied. {problem}"
+                : map.IsDeclared
+                    ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was read or applied. Try again later. The build needs a host that has started, and may write the map."
+                : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed, or many records were written without it. Nothing was read or applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you."
+        );
+
+    public static LoomException NotBuiltThen(MapIndexes map, IndexLayout index, Revision at) =>
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            $"The index '{index.Name}' of the map '{map.Name}' was not built at revision {at}. Nothing was read. Begin the query again, without a revision or a cursor."
+        );
+
+    public static LoomException OtherSelector(MapIndexes map, IndexLayout index) =>
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            $"The selector of the index '{index.Name}' of the map '{map.Name}' gives other values than the stored entries have. Code that it calls has changed, or it does not depend on the record alone. Nothing was read or applied. "
+                + (
+                    map.IsDeclared
+                        ? "Loom rebuilds the index when the older processes have stopped. To change it while they run, give it a new name."
+                        : "Call its RebuildAsync."
+                )
+        );
+
+    public static LoomException Unstable(MapIndexes map, IndexLayout index, string record) =>
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            $"The selector of the index '{index.Name}' of the map '{map.Name}' gives another value each time for the record {KeyText.Show(record)}. Probably that record lacks a property whose default is a new Guid or the time. The index is not built. Store the property first: call UpdateAsync(key, old => old) for each such record."
+        );
+
+    public static LoomException SelectorThrew(string index, string record, Exception inner) =>
+        new(
+            LoomErrorCode.UnreadableRecord,
+            $"The selector of the index '{index}' has thrown for the record {KeyText.Show(record)}: {inner.Message.TrimEnd('.')}. Correct the record, or let the selector return null for it.",
+            WriteOutcome.NotApplied,
+            inner
+        );
+
+    public static LoomException Dropped(MapIndexes map, IndexLayout index) =>
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            $"The index '{index.Name}' of the map '{map.Name}' was dropped during its build. If you still need it, call RebuildAsync again."
+        );
+
+    public static LoomException TooLarge(string record, long bytes) =>
+        new(
+            LoomErrorCode.RequestTooLarge,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"The record {KeyText.Show(record)} has {bytes:N0} bytes of values in its indexes, and at most {IndexedValues.MaxListBytes:N0} are accepted. Nothing was applied. Index a shorter value, such as a hash, or keep the items of a long list in a map of their own."
+            )
+        );
+
+    private static UniqueViolationException Violation(
+        string message,
+        MapIndexes map,
+        IndexLayout index,
+        List<string[]> groups
+    ) => new(message, map.Name, index.Name, groups.ConvertAll(group => Array.ConvertAll(group, map.KeyOf)));
+
+    private static string Show(MapIndexes map, string id) => KeyText.Show($"{map.Name}/r/{id}");
+}

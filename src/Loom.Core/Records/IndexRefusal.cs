@@ -1,0 +1,165 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Deals with a commit that the store has refused because of the indexes of one map. The store gives only a code, so this
+/// reads what it has. If the cause can be mended, it does that, and the commit is tried again. Otherwise it throws an error
+/// that names the index.
+/// </summary>
+internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction refused)
+{
+    private readonly List<PutOperation> puts = refused.Puts().FindAll(put => map.Keys.Records.Contains(put.Key.Span));
+
+    public static bool Is(LoomException error) =>
+        error.Code is LoomErrorCode.OutdatedMap or LoomErrorCode.IndexNotBuilt or LoomErrorCode.UniqueViolation;
+
+    /// <summary>Whether a transaction writes keys of a map without going through a map that has indexes. No retry mends that.</summary>
+    public static bool BypassesMaps(Transaction transaction) =>
+        transaction
+            .Puts()
+            .Exists(put => put.IndexedValues.IsEmpty && MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record)
+        || transaction.Written().Exists(range => MapKeys.PartOf(range.Start.Span, out _) == MapPart.Derived);
+
+    /// <summary>Returns if another attempt may succeed, or if this map was not the cause.</summary>
+    /// <param name="code">Of the refusal.</param>
+    /// <param name="mayWait">The call still has time to wait for a build.</param>
+    /// <param name="ct">Stops the waiting.</param>
+    public async Task ResolveAsync(LoomErrorCode code, bool mayWait, CancellationToken ct)
+    {
+        if (puts.Count == 0)
+        {
+            return;
+        }
+
+        StoredIndex[] stored = await RequireDefinedAsync(ct).ConfigureAwait(false);
+        IndexLayout[] unique = [.. map.All.Where(index => index.Definition.IsUnique)];
+        if (code == LoomErrorCode.OutdatedMap || unique.Length == 0)
+        {
+            return;
+        }
+
+        // A pending record may have a value that the commit wants, or may have given it up.
+        Revision seen = await store.ReadBarrierAsync(ct).ConfigureAwait(false);
+        foreach (IndexLayout index in unique)
+        {
+            await new IndexBuilder(store, map, index).IndexPendingAsync(ct).ConfigureAwait(false);
+        }
+
+        map.PendingSeen = seen.Number;
+        foreach (IndexLayout index in unique)
+        {
+            if (Array.Find(stored, one => one.Id == index.Id) is { } state)
+            {
+                await CheckAsync(index, state, stored, mayWait, ct).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task<StoredIndex[]> RequireDefinedAsync(CancellationToken ct)
+    {
+        IndexDefinitions definitions = new(store, map);
+        if (map.IsDeclared)
+        {
+            await definitions.SynchronizeAsync(ct).ConfigureAwait(false);
+        }
+
+        StoredIndex[] stored = await map.ReadStoredAsync(new(store), ct).ConfigureAwait(false);
+        if (Array.Find(stored, IsNeededAndLacked) is { } lacked)
+        {
+            throw IndexErrors.Lacks(map, lacked);
+        }
+
+        if (map.IsDeclared || Undefined(stored) is null)
+        {
+            return stored;
+        }
+
+        await definitions.DefineIfEmptyAsync(ct).ConfigureAwait(false);
+        stored = await map.ReadStoredAsync(new(store), ct).ConfigureAwait(false);
+        return Undefined(stored) is { } undefined ? throw IndexErrors.NotBuilt(map, undefined, problem: null) : stored;
+    }
+
+    private bool IsNeededAndLacked(StoredIndex stored) =>
+        !map.Has(stored.Id) && (!map.IsDeclared || (stored.IsEnforced && !map.Retires(stored)));
+
+    private IndexLayout? Undefined(StoredIndex[] stored) =>
+        map.All.FirstOrDefault(own => !Array.Exists(stored, one => one.Id == own.Id));
+
+    private async Task CheckAsync(
+        IndexLayout index,
+        StoredIndex state,
+        StoredIndex[] all,
+        bool mayWait,
+        CancellationToken ct
+    )
+    {
+        if (!state.IsBuilt)
+        {
+            // Then a write that keeps its record's values brings no new one, and need not wait for the build.
+            await new IndexBuilder(store, map, index)
+                .IndexAsync(puts.Select(put => put.Key.ToArray()), ct)
+                .ConfigureAwait(false);
+        }
+
+        List<Claim> wanted = ClaimsIn(index);
+        KeyValue?[] entries = await new Reader(store)
+            .GetManyAsync(wanted.Select(one => map.Keys.Entry(index.Id, one.Value.Span, one.Id.Span)), default, ct)
+            .ConfigureAwait(false);
+        Claim[] added = [.. wanted.Where((_, i) => entries[i] is null)];
+        foreach (StoredIndex form in all.Where(one => one.Name == index.Name && IndexDefinition.IsUniqueId(one.Id)))
+        {
+            await RequireFreeAsync(index, form.Id, wanted, added, ct).ConfigureAwait(false);
+        }
+
+        if (added.Length > 0 && !state.IsBuilt && (!map.IsDeclared || !mayWait || state.Problem is not null))
+        {
+            throw IndexErrors.NotBuilt(map, index, state.Problem);
+        }
+    }
+
+    private List<Claim> ClaimsIn(IndexLayout index) =>
+        [
+            .. from put in puts
+            from value in IndexedValues.Read(put.IndexedValues)!.Find(index.Id)?.Values ?? []
+            where !MapKeys.HasNull(value.Span)
+            select new Claim(map.Keys.IdOf(put.Key), value),
+        ];
+
+    /// <summary>The other owner of a value is a record of this commit, or a stored one that the commit leaves alone.</summary>
+    private async Task RequireFreeAsync(
+        IndexLayout index,
+        string form,
+        List<Claim> wanted,
+        Claim[] added,
+        CancellationToken ct
+    )
+    {
+        ILookup<string, Claim> byValue = wanted.ToLookup(one => KeyText.Of(one.Value));
+        List<KeyRange> written = refused.Written();
+        RangeQuery[] queries = Array.ConvertAll(added, one => new RangeQuery(map.Keys.Entries(form, one.Value.Span))
+        {
+            Limit = 100,
+        });
+        RangeResult[] found = await RangeBatch
+            .ReadAsync(store, queries, ReadConsistency.Local, ct)
+            .ConfigureAwait(false);
+        for (int i = 0; i < added.Length; i++)
+        {
+            string id = KeyText.Of(added[i].Id);
+            string? owner = found[i]
+                .KeyValues.Select(entry => entry.Value)
+                .Where(other => map.Keys.Record(other.Span) is var key && !written.Exists(range => range.Contains(key)))
+                .Concat(byValue[KeyText.Of(added[i].Value)].Select(other => other.Id))
+                .Select(KeyText.Of)
+                .FirstOrDefault(other => other != id);
+            if (owner is not null)
+            {
+                throw IndexErrors.Taken(map, index, id, owner);
+            }
+        }
+    }
+
+    /// <summary>A record wants a value of a unique index.</summary>
+    private readonly record struct Claim(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte> Value);
+}

@@ -1,0 +1,135 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Records;
+
+/// <summary>The beginning of a query: its first step, and all that it must know to read its index rightly at that revision.</summary>
+/// <param name="First">The first step. Its revision is that of the whole query.</param>
+/// <param name="Overlay">The corrections that the stored entries need, or null if there are none.</param>
+internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
+{
+    /// <summary>Each query reads all pending records. With more, the index counts as not built until they are indexed.</summary>
+    private const int MaxPending = 1000;
+
+    /// <exception cref="LoomException">IndexNotBuilt. A declared map has waited for the build first.</exception>
+    public static async ValueTask<IndexView> OpenAsync(
+        Reader reader,
+        MapIndexes map,
+        IndexLayout? index,
+        RangeQuery first,
+        ReadConsistency consistency,
+        CancellationToken ct
+    )
+    {
+        if (index is null)
+        {
+            RangeResult[] records = await Scan.StepAsync(reader, first, [], consistency, ct).ConfigureAwait(false);
+            return new(AtRevisionOf(first, records[0]), null);
+        }
+
+        await map.RequireFitAsync(ct).ConfigureAwait(false);
+        for (Backoff backoff = new(map.Timeout); ; consistency = ReadConsistency.Local)
+        {
+            if (await TryOpenAsync(reader, map, index, first, consistency, ct).ConfigureAwait(false) is { } view)
+            {
+                return view;
+            }
+
+            // An older revision stays as it is.
+            if (first.Revision.Number > 0)
+            {
+                throw IndexErrors.NotBuiltThen(map, index, first.Revision);
+            }
+
+            await WaitForBuildAsync(reader.Store, map, index, backoff, ct).ConfigureAwait(false);
+            if (reader.Transaction is { } run)
+            {
+                run.Repeat();
+                throw IndexErrors.NotBuiltThen(map, index, new Revision(run.Revision));
+            }
+        }
+    }
+
+    private static RangeResult AtRevisionOf(RangeQuery query, RangeResult step) =>
+        query.Revision.Number > 0 ? step with { Revision = query.Revision } : step;
+
+    private static async ValueTask<IndexView?> TryOpenAsync(
+        Reader reader,
+        MapIndexes map,
+        IndexLayout index,
+        RangeQuery first,
+        ReadConsistency consistency,
+        CancellationToken ct
+    )
+    {
+        RangeQuery built = new(KeyRange.Single(map.Keys.State(index.Id, MapKeys.Built)))
+        {
+            Revision = first.Revision,
+            KeysOnly = true,
+        };
+        RangeQuery pending = built with { Range = map.Keys.Pending(index.Id), Limit = MaxPending };
+        RangeResult[] read = await Scan.StepAsync(reader, first, [built, pending], consistency, ct)
+            .ConfigureAwait(false);
+        RangeResult step = AtRevisionOf(first, read[0]);
+
+        // A map that was never written has no definitions yet, and needs none.
+        bool serves =
+            read[1].KeyValues.Count > 0 || await IsEmptyAsync(reader, map, step.Revision, ct).ConfigureAwait(false);
+        if (!serves || read[2].HasMore)
+        {
+            return null;
+        }
+
+        IndexOverlay overlay = new(map.Keys, index, first);
+        return new(
+            step,
+            await overlay.ReadAsync(reader, read[2].KeyValues, step.Revision, ct).ConfigureAwait(false) ? overlay : null
+        );
+    }
+
+    private static async ValueTask<bool> IsEmptyAsync(Reader reader, MapIndexes map, Revision at, CancellationToken ct)
+    {
+        RangeQuery any = new(map.Keys.Records)
+        {
+            Revision = at,
+            Limit = 1,
+            KeysOnly = true,
+        };
+        RangeResult found = await reader
+            .BeforeOwnWrites()
+            .RangeAsync(any, ReadConsistency.Local, ct)
+            .ConfigureAwait(false);
+        return found.KeyValues.Count == 0;
+    }
+
+    /// <summary>Only a declared map waits, because only there a build will come by itself.</summary>
+    private static async ValueTask WaitForBuildAsync(
+        ILoomStore store,
+        MapIndexes map,
+        IndexLayout index,
+        Backoff backoff,
+        CancellationToken ct
+    )
+    {
+        // These reads are no part of a transaction whose function has called.
+        TransactionReads.Enter(null);
+        StoredIndex? stored = null;
+        while (await backoff.WaitAsync(ct).ConfigureAwait(false))
+        {
+            StoredIndex[] all = await map.ReadStoredAsync(new(store), ct).ConfigureAwait(false);
+            stored = Array.Find(all, one => one.Id == index.Id);
+            RangeQuery marks = new(map.Keys.Pending(index.Id)) { CountOnly = true };
+            RangeResult pending = await store.RangeAsync(marks, ReadConsistency.Local, ct).ConfigureAwait(false);
+            if (stored is { IsBuilt: true } && pending.TotalCount <= MaxPending)
+            {
+                return;
+            }
+
+            if (!map.IsDeclared || stored?.Problem is not null)
+            {
+                break;
+            }
+        }
+
+        throw IndexErrors.NotBuilt(map, index, stored?.Problem);
+    }
+}

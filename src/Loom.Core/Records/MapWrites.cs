@@ -1,0 +1,77 @@
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Builds the write of one record inside a transaction. The store looks after the index entries, so the old record is read
+/// only where the new bytes depend on it, or where it may have a version that this process must not replace.
+/// </summary>
+internal static class MapWrites
+{
+    /// <summary>Puts or deletes a record.</summary>
+    /// <param name="map">The map.</param>
+    /// <param name="reader">The transaction.</param>
+    /// <param name="id">The record.</param>
+    /// <param name="next">Its new value, or null to delete it.</param>
+    /// <param name="lease">Its new lease. Null keeps the one that it has, if the write continues the stored record.</param>
+    public static async ValueTask<Operation> ReplaceAsync<TKey, TValue>(
+        MapLayout<TKey, TValue> map,
+        Reader reader,
+        string id,
+        NewRecord? next,
+        LeaseId? lease
+    )
+    {
+        bool readsOld =
+            map.Version > 1 || next is { Basis: not 0 } || await HasVersionsAsync(map, reader).ConfigureAwait(false);
+        KeyValue? old = readsOld ? await ReadOldAsync(reader, map.KeyOf(id)).ConfigureAwait(false) : null;
+        return await AfterAsync(map, reader, id, next, lease, old).ConfigureAwait(false);
+    }
+
+    /// <exception cref="LoomException">RecordExists.</exception>
+    public static async ValueTask<Operation> InsertAsync<TKey, TValue>(
+        MapLayout<TKey, TValue> map,
+        Reader reader,
+        string id,
+        NewRecord next,
+        LeaseId lease
+    ) =>
+        await ReadOldAsync(reader, map.KeyOf(id)).ConfigureAwait(false) is null
+            ? await AfterAsync(map, reader, id, next, lease, old: null).ConfigureAwait(false)
+            : throw TypedErrors.Exists(map.RecordPrefix + id);
+
+    /// <summary>The write, when the transaction has read all that it needs of the old record.</summary>
+    public static async ValueTask<Operation> AfterAsync<TKey, TValue>(
+        MapLayout<TKey, TValue> map,
+        Reader reader,
+        string id,
+        NewRecord? next,
+        LeaseId? lease,
+        KeyValue? old
+    )
+    {
+        reader.Owner!.NoteWrite(map.Indexes);
+        Operation write = map.WriteOf(id, next, lease, old);
+
+        // From now on, older processes must look at a record before they replace it.
+        return map.Version == 1 || next is null || await HasVersionsAsync(map, reader).ConfigureAwait(false)
+            ? write
+            : new NestedOperation(new([], [new PutOperation(map.VersionKey, default), write], []));
+    }
+
+    /// <summary>A value may have no intact copy (S9). Its error advises a put or a delete, so these must work without it.</summary>
+    public static async ValueTask<KeyValue?> ReadOldAsync(Reader reader, byte[] key)
+    {
+        try
+        {
+            return await reader.GetAsync(key).ConfigureAwait(false);
+        }
+        catch (LoomException loss) when (loss.Code == LoomErrorCode.Corruption)
+        {
+            RangeQuery query = new(KeyRange.Single(key)) { KeysOnly = true };
+            RangeResult read = await reader.RangeAsync(query, ReadConsistency.Local, default).ConfigureAwait(false);
+            return read.KeyValues.SingleOrDefault();
+        }
+    }
+
+    public static async ValueTask<bool> HasVersionsAsync<TKey, TValue>(MapLayout<TKey, TValue> map, Reader reader) =>
+        await reader.GetAsync(map.VersionKey).ConfigureAwait(false) is not null;
+}

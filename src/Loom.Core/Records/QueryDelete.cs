@@ -1,0 +1,79 @@
+namespace Loom.Store.Records;
+
+/// <summary>Deletes the records of a query in one transaction.</summary>
+internal static class QueryDelete
+{
+    private const int FirstStep = 256;
+
+    /// <returns>How many records it has deleted.</returns>
+    public static async Task<long> RunAsync<TKey, TValue>(Selection<TKey, TValue> selection, CancellationToken ct)
+    {
+        if (selection.At.Number > 0)
+        {
+            throw new InvalidOperationException(
+                "A query of an older revision cannot delete. Nothing was applied. Leave AtRevision out."
+            );
+        }
+
+        if (selection.Reader.Owner is { } running)
+        {
+            return await AddAsync(running, selection, ct).ConfigureAwait(false);
+        }
+
+        long deleted = 0;
+        CommitLoop loop = selection.Writer.Loop with { Timeout = selection.Map.Indexes.Timeout };
+        await loop.RunAsync(DeleteAsync, ct).ConfigureAwait(false);
+        return deleted;
+
+        async ValueTask DeleteAsync(LoomTransaction t) =>
+            deleted = await AddAsync(t, selection, ct).ConfigureAwait(false);
+    }
+
+    /// <summary>It is a planned write, so it keeps its place among the others, and counts even if it is not awaited.</summary>
+    private static ValueTask<long> AddAsync<TKey, TValue>(
+        LoomTransaction t,
+        Selection<TKey, TValue> selection,
+        CancellationToken ct
+    ) => t.Reads.PlanAsync(at => PlanAsync(selection with { Reader = t.Reader with { At = at } }, ct));
+
+    private static async ValueTask<(Operation, long)> PlanAsync<TKey, TValue>(
+        Selection<TKey, TValue> selection,
+        CancellationToken ct
+    )
+    {
+        // A record of a higher version must stop the delete, so with versions each one is read.
+        MapLayout<TKey, TValue> map = selection.Map;
+        if (
+            selection is { Index: null, Filter: null }
+            && !await MapWrites.HasVersionsAsync(map, selection.Reader).ConfigureAwait(false)
+        )
+        {
+            return (
+                new DeleteOperation(selection.Range),
+                await QueryRun<TKey, TValue>.CountAsync(selection, ct).ConfigureAwait(false)
+            );
+        }
+
+        // An index of a list gives a record once for each of its values.
+        HashSet<string> seen = [];
+        List<Operation> deletes = [];
+        using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
+            .BeginAsync(selection, FirstStep, ct)
+            .ConfigureAwait(false);
+        await foreach (LoomRecord<TKey, TValue> record in run.RecordsAsync(FirstStep, ct).ConfigureAwait(false))
+        {
+            string id = map.IdOf(record.Key);
+            if (seen.Add(id))
+            {
+                deletes.Add(map.WriteOf(id, null, null));
+            }
+
+            if (deletes.Count > Model.OperationLimits.MaxOperations)
+            {
+                throw TypedErrors.TooManyToDelete(map.Name);
+            }
+        }
+
+        return (new NestedOperation(new([], deletes, [])), deletes.Count);
+    }
+}

@@ -1,0 +1,93 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Rules;
+
+/// <summary>What one command has written in one map, and what follows from that for its indexes (<see cref="IndexRule"/>).</summary>
+internal sealed class MapChanges(MapKeys keys, StagedView state)
+{
+    private readonly List<ReadOnlyMemory<byte>> records = [];
+    private readonly List<string> dropped = [];
+    private bool writesState;
+    private bool writesDerived;
+
+    /// <summary>Notes a key of this map that the command has written.</summary>
+    public void Add(MapPart part, ReadOnlyMemory<byte> key)
+    {
+        writesState |= part == MapPart.IndexState;
+        writesDerived |= part == MapPart.Derived;
+        if (part == MapPart.Record)
+        {
+            records.Add(key);
+        }
+        else if (
+            part == MapPart.IndexState
+            && keys.ReadState(key.Span) is (string index, "")
+            && !state.TryGetHead(key, out _)
+        )
+        {
+            dropped.Add(index);
+        }
+    }
+
+    /// <summary>Stages the changes of the entries. Returns why the command must be refused, or 0.</summary>
+    public LoomErrorCode Complete(bool mayRefuse)
+    {
+        List<IndexState> indexes = ReadIndexes();
+        if (writesDerived && indexes.Count > 0 && mayRefuse)
+        {
+            return LoomErrorCode.OutdatedMap;
+        }
+
+        dropped.ForEach(Drop);
+        if (dropped.Count > 0 && indexes.Count == 0)
+        {
+            state.Delete(keys.Derived);
+        }
+
+        RecordEntries entries = new(keys, indexes, state);
+        foreach (ReadOnlyMemory<byte> record in records)
+        {
+            LoomErrorCode refusal = entries.Update(record);
+            if (refusal != 0)
+            {
+                return refusal;
+            }
+        }
+
+        return entries.CheckUnique();
+    }
+
+    /// <summary>The indexes that the map has after the command.</summary>
+    private List<IndexState> ReadIndexes()
+    {
+        List<ReadOnlyMemory<byte>> found = writesState
+            ? state.Keys(keys.IndexStates)
+            : state.KeysBefore(keys.IndexStates);
+        List<(string Index, string State)> all = found.ConvertAll(key => keys.ReadState(key.Span));
+        HashSet<(string, string)> present = [.. all];
+        return
+        [
+            .. all.Where(one => one.State == "")
+                .Distinct()
+                .Select(one => new IndexState(
+                    one.Index,
+                    present.Contains((one.Index, MapKeys.Built)),
+                    present.Contains((one.Index, MapKeys.Enforced))
+                )),
+        ];
+    }
+
+    /// <summary>The lists of the records still name its entries. That does no harm, because each entry is looked up.</summary>
+    private void Drop(string index)
+    {
+        state.Delete(KeyRange.Prefix(keys.State(index, "")));
+        state.Delete(keys.Entries(index));
+        state.Delete(keys.Pending(index));
+    }
+}
+
+/// <summary>What apply knows of an index. <see cref="MapKeys"/> says what the states mean.</summary>
+internal sealed record IndexState(string Id, bool IsBuilt, bool IsEnforced)
+{
+    public bool IsUnique { get; } = IndexDefinition.IsUniqueId(Id);
+}

@@ -1,0 +1,59 @@
+using Loom.Store.Model;
+
+namespace Loom.Client.Tests.Contract;
+
+/// <summary>Goal: the store keeps indexes right, and takes large transactions, on each kind of store.</summary>
+internal sealed class IndexContractTests(StoreKind kind) : ContractFixture(kind)
+{
+    [Test]
+    public async Task Entries_follow_each_writer_and_a_violation_names_its_index()
+    {
+        LoomMap<int, string> map = Store.Map<int, string>(Prefix + "m");
+        LoomIndex<string, int, string> byText = map.AddIndex("text", text => text, unique: true);
+        await Store.CommitAsync(t =>
+        {
+            t.Put(Prefix + "plain", 1);
+            t.Insert(map, 1, "a");
+            t.Insert(map, 2, "b");
+        });
+        await Store.DeleteAsync($"{map.Name}/r/{1:d20}");
+        await Store.PutAsync(
+            new PutOperation(Bytes($"{map.Name}/r/{2:d20}"), Bytes("\"c\""))
+            {
+                IndexedValues = IndexedValues.Correction,
+            }
+        );
+
+        Assert.That((await byText.EqualTo("c").FirstOrDefaultAsync())?.Key, Is.EqualTo(2));
+        Assert.That(await byText.CountAsync(), Is.EqualTo(1));
+        await Assert.ThatAsync(
+            () => map.PutAsync(3, "c"),
+            Throws
+                .TypeOf<UniqueViolationException>()
+                .With.Property(nameof(UniqueViolationException.IndexName))
+                .EqualTo("text")
+        );
+        await RefusedAsync(LoomErrorCode.OutdatedMap, async () => await Store.PutAsync($"{map.Name}/r/x", "raw"));
+        await map.PutAsync(3, "a");
+    }
+
+    [Test]
+    public async Task A_transaction_reads_and_writes_a_thousand_records_with_two_indexes()
+    {
+        LoomMap<int, int> map = Store.Map<int, int>(Prefix + "m");
+        LoomIndex<int, int, int> byValue = map.AddIndex("value", value => value, unique: true);
+        map.AddIndex("half", value => value / 2);
+        int[] keys = [.. Enumerable.Range(0, 1000)];
+        await Store.CommitAsync(t => Array.ForEach(keys, key => t.Put(map, key, key)));
+        await Store.CommitAsync(async t =>
+        {
+            foreach ((int key, int value) in await map.GetManyAsync(keys))
+            {
+                t.Put(map, key, value + 1);
+            }
+        });
+
+        Assert.That(await byValue.GreaterThan(500).DeleteAsync(), Is.EqualTo(500));
+        Assert.That(await byValue.All().SumAsync(value => value), Is.EqualTo(500 * 501 / 2));
+    }
+}
