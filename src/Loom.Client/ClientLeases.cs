@@ -8,10 +8,17 @@ namespace Loom.Client;
 /// <summary>The calls of <see cref="ILoomLeases"/> through a server. A lease belongs to the cluster, so any server renews it.</summary>
 internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
 {
-    public async Task<LeaseGrant> GrantAsync(
+    public Task<LeaseGrant> GrantAsync(
         TimeSpan timeToLive,
         LeaseId id = default,
         CancellationToken cancellationToken = default
+    ) => GrantAsync(timeToLive, id, LeaseTraits.None, cancellationToken);
+
+    public async Task<LeaseGrant> GrantAsync(
+        TimeSpan timeToLive,
+        LeaseId id,
+        LeaseTraits traits,
+        CancellationToken cancellationToken
     )
     {
         // Drawn here, so that each attempt names the same lease.
@@ -21,7 +28,7 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
             TTL = (long)Math.Ceiling(timeToLive.TotalSeconds),
         };
         WriteResponse response = await calls
-            .WriteAsync(new() { Grant = grant }, cancellationToken)
+            .WriteAsync(new() { Grant = grant, LeaseTraits = (int)traits }, cancellationToken)
             .ConfigureAwait(false);
         return new LeaseGrant(
             new Revision(response.Revision),

@@ -1,3 +1,5 @@
+using Loom.Store.Model;
+
 namespace Loom;
 
 /// <summary>
@@ -30,6 +32,14 @@ public interface ILoomLeases
         TimeSpan timeToLive,
         LeaseId id = default,
         CancellationToken cancellationToken = default
+    );
+
+    /// <summary>Creates a lease for Loom's own use: for a time to live, a lock or a worker.</summary>
+    internal Task<LeaseGrant> GrantAsync(
+        TimeSpan timeToLive,
+        LeaseId id,
+        LeaseTraits traits,
+        CancellationToken cancellationToken
     );
 
     /// <summary>Ends a lease now, and deletes all its keys at one revision.</summary>

@@ -18,10 +18,17 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     // A lease lives at least one and a half election timeouts, as etcd's.
     private readonly long leastSeconds = (long)Math.Ceiling(1.5 * access.Replica.Options.ElectionTimeout.TotalSeconds);
 
-    public async Task<LeaseGrant> GrantAsync(
+    public Task<LeaseGrant> GrantAsync(
         TimeSpan timeToLive,
         LeaseId id = default,
         CancellationToken cancellationToken = default
+    ) => GrantAsync(timeToLive, id, LeaseTraits.None, cancellationToken);
+
+    public async Task<LeaseGrant> GrantAsync(
+        TimeSpan timeToLive,
+        LeaseId id,
+        LeaseTraits traits,
+        CancellationToken cancellationToken
     )
     {
         long seconds = Math.Max(leastSeconds, (long)Math.Ceiling(timeToLive.TotalSeconds));
@@ -31,7 +38,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             try
             {
                 ProposalResult response = await access
-                    .ProposeAsync(new LeaseGrantCommand(chosen, seconds), cancellationToken)
+                    .ProposeAsync(new LeaseGrantCommand(chosen, seconds, traits), cancellationToken)
                     .ConfigureAwait(false);
                 return new LeaseGrant(
                     new Revision(response.Outcome.Revision),

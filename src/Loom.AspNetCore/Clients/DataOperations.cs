@@ -107,6 +107,7 @@ internal sealed class DataOperations(ResponseBudget responses)
                 LeaseGrant lease = await caller.Leases.GrantAsync(
                     time,
                     new LeaseId(write.Grant.ID),
+                    (LeaseTraits)write.LeaseTraits & LeaseTraits.All,
                     CancellationToken.None
                 );
                 return new() { Revision = lease.Revision.Number, GrantedSeconds = (long)lease.TimeToLive.TotalSeconds };

@@ -281,6 +281,13 @@ internal static class Checks
         "Keep less history: loom config set history 1h. Or raise the quota: loom config set quota SIZE."
     );
 
+    public static readonly Check LeasesNearLimit = Add(
+        "leases-near-limit",
+        "The leases are near their limit",
+        "Puts with a time to live are refused at 450,000 leases, and other grants at 500,000. One user may have only as many as are still free, so half of that. The finding comes at 80 percent, and is critical when puts are refused. Locks and job workers have a reserve.",
+        "Look for a client that grants a lease for each key, or never revokes its leases: loom lease list. Revoke those, or delete keys with a time to live that you do not need."
+    );
+
     public static readonly Check HistoryLarge = Add(
         "history-large",
         "History is most of the data",

@@ -1,9 +1,10 @@
 using System.Globalization;
 using Loom.Store.Inspection;
+using Loom.Store.State;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Disks, backups, an import and the quota.</summary>
+/// <summary>Disks, backups, an import, the quota and the leases.</summary>
 internal static class SpaceRules
 {
     private const long ComfortableBytes = 512L << 20;
@@ -41,6 +42,7 @@ internal static class SpaceRules
             .Append(BackupPlace(cluster))
             .Append(Import(cluster))
             .Append(Quota(cluster))
+            .Append(Leases(cluster))
             .Append(History(cluster))
             .OfType<Finding>();
 
@@ -151,6 +153,14 @@ internal static class SpaceRules
     private static bool Compacts(RootReport member) =>
         member.Settings.GetValueOrDefault(nameof(LoomOptions.AutoCompactionPeriod), "0") != "0"
         || member.Settings.GetValueOrDefault(nameof(LoomOptions.AutoCompactionRevisions), "0") != "0";
+
+    private static Finding? Leases(ClusterView cluster) =>
+        cluster.Examined.MaxBy(one => one.Root.LeaseShare)?.Root is { LeaseShare: >= LeaseTable.WarningShare } root
+            ? Checks.LeasesNearLimit.CriticalIf(
+                root.LeaseShare >= 1,
+                $"The cluster has {Words.Count(root.Leases, "lease")}, and {(int)(100 * root.LeaseShare)} percent of their limit is used."
+            )
+            : null;
 
     private static double Share(MemberReport status) => (double)status.SizeInUseBytes / status.QuotaBytes;
 }

@@ -44,6 +44,7 @@ internal static class StoreEvents
     public static readonly EventId WatchesFailed = new(3036, nameof(WatchesFailed));
     public static readonly EventId RecordLost = new(3037, nameof(RecordLost));
     public static readonly EventId RecordsRepaired = new(3038, nameof(RecordsRepaired));
+    public static readonly EventId LeasesNearLimit = new(3039, nameof(LeasesNearLimit));
     public static readonly EventId CopyKept = new(3040, nameof(CopyKept));
     public static readonly EventId DirectoryAwaited = new(3050, nameof(DirectoryAwaited));
     public static readonly EventId OpenFailed = new(3051, nameof(OpenFailed));

@@ -197,8 +197,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.TooManyLeases,
             "too many leases",
-            "A cluster holds at most 500,000 leases. A user gets no new one who already has as many as are still free.",
-            "Let keys share a lease, or revoke leases that are not needed."
+            "The cluster has no place for another lease. A put with a time to live is refused at 450,000 leases, and a grant at 500,000. One user may have only as many as are still free. Locks and job workers have 50,000 more.",
+            "Revoke leases that are not needed (loom lease list), or delete keys that have a time to live. Let keys share a lease."
         ),
         new(
             LoomErrorCode.FeatureNotSupported,

@@ -82,7 +82,7 @@ internal readonly record struct CommitLoop(
                 if (commit.Leases is not null)
                 {
                     transaction = await commit
-                        .Leases.AttachAsync(Store, transaction, PauseBeforeRegrant, ct)
+                        .Leases.AttachAsync(Store, transaction, lostLeases, PauseBeforeRegrant, ct)
                         .ConfigureAwait(false);
                 }
 

@@ -28,15 +28,17 @@ internal sealed class PendingLeases
     public async ValueTask<Transaction> AttachAsync(
         ILoomStore store,
         Transaction transaction,
+        int lostLeases,
         Func<LoomException, TimeSpan?>? pauseAfter,
         CancellationToken ct
     )
     {
+        SharedLeases leases = SharedLeases.For(store, lostLeases);
         foreach ((LeaseId placeholder, (string map, TimeSpan timeToLive)) in wanted)
         {
             taken[placeholder] = await Retries
                 .RunAsync(
-                    () => SharedLeases.TakeAsync(store, map, timeToLive, ct),
+                    () => leases.TakeAsync(store, map, timeToLive, LeaseTraits.None, ct),
                     (error, _) => pauseAfter?.Invoke(error),
                     ct
                 )

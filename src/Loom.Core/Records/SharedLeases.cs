@@ -6,7 +6,11 @@ namespace Loom.Store.Records;
 /// Leases for puts with a time to live. Puts that end at about the same time share one. A lease for each put would
 /// double the writes, and a cluster holds only 500,000.
 /// </summary>
-/// <remarks>Each user has its own: a user may use a lease only with rights to all of its keys.</remarks>
+/// <remarks>
+/// Each user has its own: a user may use a lease only with rights to all of its keys. The store ends such a lease with
+/// its last key (<see cref="LeaseTraits.EndsWithKeys"/>), which any process may overwrite or delete. So a lease that is
+/// known here may be gone. The put is then refused as a whole, and takes another lease.
+/// </remarks>
 internal sealed class SharedLeases
 {
     /// <summary>The keys of a lease are deleted in one step, for which all writes wait.</summary>
@@ -39,7 +43,7 @@ internal sealed class SharedLeases
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         for (int tries = 1; ; tries++)
         {
-            LeaseId id = await TakeAsync(store, map, timeToLive, ct).ConfigureAwait(false);
+            LeaseId id = await For(store, tries - 1).TakeAsync(store, map, timeToLive, LeaseTraits.None, ct).ConfigureAwait(false);
             try
             {
                 return await write(id).ConfigureAwait(false);
@@ -51,21 +55,31 @@ internal sealed class SharedLeases
         }
     }
 
-    /// <summary>The lease for one put.</summary>
-    public static async ValueTask<LeaseId> TakeAsync(
+    /// <summary>
+    /// The leases among which one try of a write chooses. The last try shares none with other writes, because their keys
+    /// could come and go before it arrives, and so end that lease too.
+    /// </summary>
+    /// <param name="store">The store of the write.</param>
+    /// <param name="lostLeases">How many earlier tries of this write have found their lease gone.</param>
+    public static SharedLeases For(ILoomStore store, int lostLeases) =>
+        lostLeases < MaxTries - 1 ? OfUsers.Of(store) : new SharedLeases();
+
+    /// <summary>The lease for one put. With <paramref name="traits"/>, a worker lets it use the reserve.</summary>
+    public async ValueTask<LeaseId> TakeAsync(
         ILoomStore store,
         string map,
         TimeSpan timeToLive,
+        LeaseTraits traits,
         CancellationToken ct
     )
     {
         ct.ThrowIfCancellationRequested();
         long clusterTime = store.ClusterTime;
-        Shared lease = OfUsers.Of(store).Take(store, map, timeToLive.TotalSeconds, clusterTime);
+        Shared lease = Take(store, map, timeToLive.TotalSeconds, traits, clusterTime);
         return await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
     }
 
-    /// <summary>The lease was revoked, or it ended while a write waited. Nothing was applied.</summary>
+    /// <summary>The lease has ended with its last key, by a revocation, or while a write waited. Nothing was applied.</summary>
     public static void Forget(ILoomStore store, LeaseId id)
     {
         SharedLeases leases = OfUsers.Of(store);
@@ -79,7 +93,7 @@ internal sealed class SharedLeases
     /// A new lease has one slack more than asked, and a known one may have two. So a new lease ends at least one
     /// slack away from all others of its map, whatever times the callers ask for.
     /// </summary>
-    private Shared Take(ILoomStore store, string map, double seconds, long clusterTime)
+    private Shared Take(ILoomStore store, string map, double seconds, LeaseTraits traits, long clusterTime)
     {
         double slack = Math.Max(1, seconds / 100);
         TimeSpan now = BootTime.For(store.Time).GetElapsedTime(0);
@@ -100,7 +114,7 @@ internal sealed class SharedLeases
                 }
 
                 known.Add(
-                    lease = new Shared(Math.Ceiling(seconds + slack), now, own => GrantAsync(store, own)) { Map = map }
+                    lease = new Shared(Math.Ceiling(seconds + slack), now, own => GrantAsync(store, own, traits)) { Map = map }
                 );
             }
 
@@ -114,13 +128,13 @@ internal sealed class SharedLeases
     }
 
     /// <summary>No caller's token cancels it: others wait for the same grant. The store's timeout bounds it.</summary>
-    private async Task<LeaseId> GrantAsync(ILoomStore store, Shared lease)
+    private async Task<LeaseId> GrantAsync(ILoomStore store, Shared lease, LeaseTraits traits)
     {
         try
         {
             // The store refuses what is too long, with its own message.
             TimeSpan time = TimeSpan.FromSeconds(Math.Min(lease.Seconds, TimeSpan.MaxValue.TotalSeconds / 2));
-            LeaseGrant grant = await store.Leases.GrantAsync(time).ConfigureAwait(false);
+            LeaseGrant grant = await store.Leases.GrantAsync(time, LeaseId.None, traits | LeaseTraits.EndsWithKeys, CancellationToken.None).ConfigureAwait(false);
             long clusterTime = store.ClusterTime;
             lock (gate)
             {

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Text;
 using Loom.Raft;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
@@ -43,6 +44,11 @@ internal sealed class BatchHash
         {
             AllLeases.Encode(change.Lease, rest);
             rest.Bool(change.Ends);
+            if (change.Lease.Traits != LeaseTraits.None)
+            {
+                rest.Byte((byte)change.Lease.Traits);
+            }
+
             if (change.Lease.Owner is { } owner)
             {
                 rest.Bytes(Encoding.UTF8.GetBytes(owner));

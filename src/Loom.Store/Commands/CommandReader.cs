@@ -72,8 +72,7 @@ internal static class CommandReader
                 Expect(ref reader, 1, "compact");
                 return new CompactCommand(reader.ReadInt64());
             case (int)CommandKind.LeaseGrant:
-                Expect(ref reader, 2, "grant");
-                return new LeaseGrantCommand(reader.ReadInt64(), reader.ReadInt64());
+                return ReadGrant(ref reader);
             case (int)CommandKind.LeaseRevoke:
                 Expect(ref reader, 1, "revoke");
                 return new LeaseRevokeCommand(reader.ReadInt64());
@@ -93,6 +92,17 @@ internal static class CommandReader
                         isUnknownVersion: true
                     );
         }
+    }
+
+    private static LeaseGrantCommand ReadGrant(ref MessagePackReader reader)
+    {
+        bool hasTraits = reader.CreatePeekReader().ReadArrayHeader() == 3;
+        Expect(ref reader, hasTraits ? 3 : 2, "grant");
+        return new LeaseGrantCommand(
+            reader.ReadInt64(),
+            reader.ReadInt64(),
+            hasTraits ? (LeaseTraits)ReadFlags(ref reader, (int)LeaseTraits.All) : LeaseTraits.None
+        );
     }
 
     private static AlarmCommand ReadAlarm(ref MessagePackReader reader)

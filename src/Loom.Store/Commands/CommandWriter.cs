@@ -17,7 +17,7 @@ namespace Loom.Store.Commands;
 /// compare     = [ target, result, start, end, number, value ]
 /// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]     flags: 1 keys only, 2 count only
 /// compact     = [ revision ]
-/// grant       = [ lease, seconds ]
+/// grant       = [ lease, seconds ] | [ lease, seconds, traits ]  traits: 1 ends with its keys, 2 reserved
 /// revoke      = [ lease ]
 /// renew       = [ lease… ]                                       ascending
 /// expire      = [ term, [ lease… ] ]                             ascending
@@ -139,9 +139,14 @@ internal static class CommandWriter
                 writer.Write(compact.Revision);
                 break;
             case LeaseGrantCommand grant:
-                writer.WriteArrayHeader(2);
+                writer.WriteArrayHeader(grant.Traits == LeaseTraits.None ? 2 : 3);
                 writer.Write(grant.Id);
                 writer.Write(grant.Seconds);
+                if (grant.Traits != LeaseTraits.None)
+                {
+                    writer.Write((int)grant.Traits);
+                }
+
                 break;
             case LeaseRevokeCommand revoke:
                 writer.WriteArrayHeader(1);

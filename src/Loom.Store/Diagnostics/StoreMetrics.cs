@@ -119,6 +119,17 @@ internal sealed class StoreMetrics : IDisposable
         );
     }
 
+    /// <summary>Adds the number of leases, and how near they are to their limit.</summary>
+    public void ObserveLeases(Func<int> count, Func<double> usedShare)
+    {
+        meter.Gauge("loom.store.leases", count, "Leases of the cluster.");
+        meter.Gauge(
+            "loom.store.leases_used_ratio",
+            usedShare,
+            "How much of the limit of leases is used. At 1, puts with a time to live are refused."
+        );
+    }
+
     public void Dispose() => meter.Dispose();
 
     private Measurement<long> Measure(ReadPath path, string name) =>

@@ -89,6 +89,8 @@ internal sealed class MemberInspector : IDisposable
         root.NewerObservers = status.Raft.NewerObservers;
         root.CheckpointIndex = status.Raft.CheckpointIndex;
         root.Versions = status.VersionCount;
+        root.Leases = replica.Machine.Current.Leases;
+        root.LeaseShare = replica.Machine.Current.LeaseShare;
         root.DiffersAt = Math.Max(status.Raft.QuarantinedAt, status.Raft.StatesDifferAt);
         root.UsersEnabled = replica.Machine.IsAwaited ? null : replica.Machine.Current.Auth.State.IsEnabled;
         root.OpenPeerUrls = OwnSettings.OpenPeerUrls(replica.Options, status);

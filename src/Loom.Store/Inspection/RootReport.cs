@@ -14,6 +14,11 @@ internal sealed record RootReport
     /// <summary>Of keys, with their history.</summary>
     public long Versions { get; set; }
 
+    public int Leases { get; set; }
+
+    /// <summary>How much of the limit of leases is used. At 1, puts with a time to live are refused.</summary>
+    public double LeaseShare { get; set; }
+
     /// <summary>Null: this member has no data yet, and cannot tell.</summary>
     public bool? UsersEnabled { get; set; }
 

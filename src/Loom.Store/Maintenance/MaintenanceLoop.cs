@@ -32,6 +32,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private readonly LiveSettings settings;
     private readonly QuotaHistory history;
     private readonly LeaseExpiry leases;
+    private readonly LeaseWarning leaseWarning;
     private readonly TokenTask tokens;
     private readonly OfferTask offers;
     private readonly Lock gate = new();
@@ -80,6 +81,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         space = new SpaceTask(QuotaBytes, freeBytes is null ? 0 : options.MinFreeDiskBytes);
         history = new QuotaHistory(machine, settings, propose, CatchUpAsync, log);
         leases = new LeaseExpiry(machine, options.HeartbeatInterval, propose, log);
+        leaseWarning = new LeaseWarning(log);
         tokens = new TokenTask(machine, options.AuthTokenTimeToLive, propose, CatchUpAsync, log);
         offers = new OfferTask(node, machine);
         Notes = new AuditNotes(node, propose, time);
@@ -230,6 +232,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         history.Tick(now, leads, stop);
         CheckSpace(now, raft, state, leads, stop);
         leases.Tick(now, raft, leads, stop);
+        leaseWarning.Tick(now, state);
         if (
             leads
             && raft.StatesDifferAt > 0

@@ -80,6 +80,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             log
         );
         metrics?.Observe(() => Status);
+        metrics?.ObserveLeases(() => machine.Current.Leases, () => machine.Current.LeaseShare);
         load = metrics is null ? null : new RecentLoad(metrics.Reads, () => machine.Revision, time);
         WriteHistory = metrics is null ? null : new WriteHistory(metrics.Times, time);
     }

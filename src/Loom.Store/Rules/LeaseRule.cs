@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.State;
 
 namespace Loom.Store.Rules;
@@ -14,16 +15,19 @@ internal static class LeaseRule
     public static Decision Grant(LeaseGrantCommand grant, StagedView state, bool wantsResult)
     {
         string? owner = grant.Caller is { IsAnonymous: false } caller ? caller.User : null;
+        LeaseTraits traits = state.Leases.HasRoom(owner, grant.Traits)
+            ? grant.Traits
+            : grant.Traits & ~LeaseTraits.Reserved;
         LoomErrorCode refusal =
             state.Leases.TryFind(grant.Id, out _) ? LoomErrorCode.LeaseExists
-            : !state.Leases.HasRoom(owner) ? LoomErrorCode.TooManyLeases
+            : !state.Leases.HasRoom(owner, traits) ? LoomErrorCode.TooManyLeases
             : 0;
         if (refusal != 0)
         {
             return Decision.Refuse(refusal, state.Revision);
         }
 
-        state.Batch.SetLease(Lease.From(grant.Id, grant.Seconds, state.ClusterTime, owner));
+        state.Batch.SetLease(Lease.From(grant.Id, grant.Seconds, state.ClusterTime, owner, traits));
         return new Decision(new Outcome(0, 0, state.Revision, 0), wantsResult ? new Revision(state.Revision) : null);
     }
 
@@ -57,7 +61,7 @@ internal static class LeaseRule
             else if (state.Leases.TryFind(ids[i], out Lease lease))
             {
                 renewed++;
-                state.Batch.SetLease(Lease.From(lease.Id, lease.GrantedSeconds, state.ClusterTime, lease.Owner));
+                state.Batch.SetLease(lease.Renewed(state.ClusterTime));
                 seconds?[i] = lease.GrantedSeconds;
             }
         }

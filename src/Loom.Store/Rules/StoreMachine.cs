@@ -52,6 +52,10 @@ internal static class StoreMachine
         {
             state.Batch.Discard();
         }
+        else if (command is not ControlCommand)
+        {
+            LeaseKeysRule.Follow(state);
+        }
 
         return decision;
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Raft;
+using Loom.Store.Model;
 
 namespace Loom.Store.State;
 
@@ -10,7 +11,7 @@ namespace Loom.Store.State;
 /// <code>
 ///   0 u8 format = 2 | 1 u32 count | u16 owners, then the names of the owners, ascending: u16 length, UTF-8
 /// per lease: i64 id | i64 granted seconds | i64 expiry in cluster time, ns | u16 place of its owner among
-/// them, from 1; 0: none
+/// them, from 1; 0: none. Its two highest bits are the lease's traits
 /// </code>
 /// Little-endian, without a checksum of its own: <see cref="State.MachineState"/> says who guards it.
 /// </summary>
@@ -20,6 +21,9 @@ internal sealed class AllLeases
     private const byte Format = 2;
     private const int HeaderBytes = 7;
     private const int EntryBytes = 26;
+
+    // The place of an owner needs 14 bits.
+    private const int TraitsShift = 14;
 
     private readonly IReadOnlyList<Lease>[] pages;
     private string[]? owners;
@@ -65,11 +69,12 @@ internal sealed class AllLeases
         foreach (Lease lease in InOrder)
         {
             Encode(lease, writer);
-            writer.UInt16(lease.Owner is null ? 0 : 1 + Array.BinarySearch(names, lease.Owner, StringComparer.Ordinal));
+            int place = lease.Owner is null ? 0 : 1 + Array.BinarySearch(names, lease.Owner, StringComparer.Ordinal);
+            writer.UInt16(place | ((int)lease.Traits << TraitsShift));
         }
     }
 
-    /// <summary>Without the owner.</summary>
+    /// <summary>Without the owner and the traits.</summary>
     public static void Encode(in Lease lease, WireWriter writer)
     {
         writer.Int64(lease.Id);
@@ -85,7 +90,7 @@ internal sealed class AllLeases
         StateErrors.RequireFormat(Part, reader.Byte(), Format);
         uint count = reader.UInt32();
         string[] owners = ReadOwners(ref reader);
-        if (count > LeaseTable.MaxLeases || reader.Remaining != count * EntryBytes)
+        if (count > LeaseTable.MaxLeases + LeaseTable.ReservedLeases || reader.Remaining != count * EntryBytes)
         {
             throw Damaged($"{count} leases in {reader.Remaining} bytes");
         }
@@ -93,7 +98,7 @@ internal sealed class AllLeases
         Lease[] leases = new Lease[count];
         for (int i = 0; i < leases.Length; i++)
         {
-            leases[i] = new Lease(reader.Int64(), reader.Int64(), reader.Int64(), OwnerAt(reader.UInt16(), owners));
+            leases[i] = ReadLease(ref reader, owners);
             if (leases[i].Id == 0 || leases[i].GrantedSeconds is < 1 or > Lease.MaxSeconds || leases[i].Expiry < 0)
             {
                 throw Damaged($"{leases[i]}");
@@ -106,6 +111,17 @@ internal sealed class AllLeases
         }
 
         return new AllLeases(leases);
+    }
+
+    private static Lease ReadLease(ref WireReader reader, string[] owners)
+    {
+        Lease lease = new(reader.Int64(), reader.Int64(), reader.Int64());
+        int last = reader.UInt16();
+        return lease with
+        {
+            Owner = OwnerAt(last & ((1 << TraitsShift) - 1), owners),
+            Traits = (LeaseTraits)(last >> TraitsShift),
+        };
     }
 
     private static string[] ReadOwners(ref WireReader reader)

@@ -18,6 +18,18 @@ internal sealed class LeaseTable : ILeaseKeys
     public const int MaxLeases = 500_000;
 
     /// <summary>
+    /// Puts with a time to live get no lease from this count on. The rest is left for leases that callers grant
+    /// themselves, on which the locks of etcd's clients hang.
+    /// </summary>
+    public const int MaxForTimeToLive = 450_000;
+
+    /// <summary>Further places, which only Loom's locks, elections and job workers can take.</summary>
+    public const int ReservedLeases = 50_000;
+
+    /// <summary>From this <see cref="UsedShare"/> on, the log and the doctor warn.</summary>
+    public const double WarningShare = 0.8;
+
+    /// <summary>
     /// Users who own leases at a time, deleted ones counted in: their names are in the manifest, too, and take up to
     /// 2.6 MB.
     /// </summary>
@@ -31,8 +43,19 @@ internal sealed class LeaseTable : ILeaseKeys
     private readonly LeasesByExpiry byExpiry = new();
     private readonly Dictionary<ReadOnlyMemory<byte>, KeptLease> byKey = new(KeyEquality.Instance);
     private readonly Dictionary<string, Owner> owners = new(StringComparer.Ordinal);
+    private readonly LeasePool ordinary = new();
+    private readonly LeasePool reserve = new();
 
     public int Count => leases.Count;
+
+    /// <summary>How many of the leases end with their keys.</summary>
+    public int EndingWithKeys { get; private set; }
+
+    /// <summary>
+    /// How near the first refusal is: at 1, puts with a time to live get no lease, at least those of the user who has the
+    /// most leases.
+    /// </summary>
+    public double UsedShare => (double)(ordinary.Count + ordinary.MostOfOneOwner) / MaxForTimeToLive;
 
     /// <summary>How many keys are attached to any lease.</summary>
     public int Keys => byKey.Count;
@@ -82,20 +105,21 @@ internal sealed class LeaseTable : ILeaseKeys
     public ImmutableSortedSet<ReadOnlyMemory<byte>> KeysOf(long id) =>
         leases.TryGetValue(id, out KeptLease? lease) ? lease.Keys.ToImmutable() : NoKeys;
 
-    /// <summary>
-    /// Whether there is a place for one more lease. A user may have no more of them than are free: so no user takes
-    /// all, and however many try, a place is left for the next.
-    /// </summary>
-    public bool HasRoom(string? owner) =>
-        leases.Count < MaxLeases
-        && (
-            owner is null
-            || (
-                owners.TryGetValue(owner, out Owner? known)
-                    ? known.Leases < MaxLeases - leases.Count
-                    : owners.Count < MaxOwners
-            )
-        );
+    /// <summary>How many keys a lease has now.</summary>
+    public int KeyCountOf(long id) => leases.TryGetValue(id, out KeptLease? lease) ? lease.Keys.Count : 0;
+
+    /// <summary>Whether there is a place for one more lease of this owner. A reserved one is looked for in the reserve alone.</summary>
+    public bool HasRoom(string? owner, LeaseTraits traits = LeaseTraits.None)
+    {
+        if (owner is not null && owners.Count >= MaxOwners && !owners.ContainsKey(owner))
+        {
+            return false;
+        }
+
+        return (traits & LeaseTraits.Reserved) != 0
+            ? reserve.HasRoom(owner, ReservedLeases)
+            : ordinary.HasRoom(owner, traits == LeaseTraits.EndsWithKeys ? MaxForTimeToLive : MaxLeases);
+    }
 
     public bool MayUse(long lease, string user, PermissionRanges ranges) =>
         !leases.TryGetValue(lease, out KeptLease? found)
@@ -117,6 +141,7 @@ internal sealed class LeaseTable : ILeaseKeys
         if (!leases.TryGetValue(lease.Id, out KeptLease? kept))
         {
             leases.Add(lease.Id, kept = new KeptLease { Owner = OwnerOf(lease) });
+            AddToCounts(lease, 1);
         }
         else
         {
@@ -134,6 +159,7 @@ internal sealed class LeaseTable : ILeaseKeys
         if (leases.Remove(id, out KeptLease? lease))
         {
             byExpiry.Remove(lease.Lease);
+            AddToCounts(lease.Lease, -1);
             if (lease.Owner is { } owner && --owner.Leases == 0)
             {
                 owners.Remove(owner.Name);
@@ -206,6 +232,12 @@ internal sealed class LeaseTable : ILeaseKeys
         }
 
         return due;
+    }
+
+    private void AddToCounts(in Lease lease, int change)
+    {
+        (lease.IsReserved ? reserve : ordinary).Add(lease.Owner, change);
+        EndingWithKeys += lease.EndsWithKeys ? change : 0;
     }
 
     private Owner? OwnerOf(in Lease lease)

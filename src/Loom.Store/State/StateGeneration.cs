@@ -35,6 +35,13 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     /// <summary>How many leases there are.</summary>
     public int Leases => Volatile.Read(ref publishedLeases);
 
+    /// <inheritdoc cref="LeaseTable.UsedShare"/>
+    public double LeaseShare
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>When the next one is due, in cluster time; long.MaxValue: there is none.</summary>
     public long NextLeaseExpiry => Volatile.Read(ref publishedLeaseExpiry);
 
@@ -114,6 +121,7 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
         Volatile.Write(ref recordsHeld, sums.Records);
         Volatile.Write(ref bytesHeld, sums.Bytes);
         Volatile.Write(ref publishedLeases, leases.Count);
+        LeaseShare = leases.UsedShare;
         Volatile.Write(ref publishedLeaseExpiry, leases.NextExpiry);
     }
 

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Model;
 using Loom.Store.State;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -10,8 +11,8 @@ internal sealed class LeaseTableTests
     private static readonly AllLeases Some = new([new(9, 5, 100), new(-3, 5, 200), new(4, 5, 200)]);
 
     private static readonly AllLeases Owned = new([
-        new(9, 5, 100, "bob"),
-        new(-3, 5, 200),
+        new(9, 5, 100, "bob") { Traits = LeaseTraits.Reserved },
+        new(-3, 5, 200) { Traits = LeaseTraits.EndsWithKeys },
         new(4, 5, 200, "ann"),
         new(5, 5, 200, "bob"),
     ]);
@@ -40,6 +41,22 @@ internal sealed class LeaseTableTests
         }
 
         Assert.That(table.HasRoom("ann"), Is.True);
+    }
+
+    [Test]
+    public void A_pool_knows_its_largest_owner_after_each_change()
+    {
+        LeasePool pool = new();
+        int[] leases = new int[3];
+        Random random = new(1);
+        for (int i = 0; i < 2000; i++)
+        {
+            int user = random.Next(leases.Length);
+            int change = leases[user] == 0 || random.Next(5) < 2 ? 1 : -1;
+            leases[user] += change;
+            pool.Add($"u{user}", change);
+            Assert.That((pool.Count, pool.MostOfOneOwner), Is.EqualTo((leases.Sum(), leases.Max())));
+        }
     }
 
     private static int Take(LeaseTable table, string user)

@@ -1,4 +1,5 @@
 using Loom.Store.Locks;
+using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom.Jobs;
@@ -297,7 +298,7 @@ internal sealed class HeldJob : IAsyncDisposable
             try
             {
                 keeper = next is { State: JobState.Done, ExpiresAt: null }
-                    ? await KeeperAsync(token).ConfigureAwait(false)
+                    ? await KeeperAsync(lostKeepers, token).ConfigureAwait(false)
                     : LeaseId.None;
                 List<Operation> writes = JobWrites.Move(Keys, Id, known, next, now, keeper.Number);
 
@@ -323,9 +324,9 @@ internal sealed class HeldJob : IAsyncDisposable
     }
 
     /// <summary>The lease for a job that is done. Its grant is repeated, as the completion itself is.</summary>
-    private ValueTask<LeaseId> KeeperAsync(CancellationToken token) =>
+    private ValueTask<LeaseId> KeeperAsync(int lostKeepers, CancellationToken token) =>
         Retries.RunAsync(
-            () => SharedLeases.TakeAsync(Store, Keys.Done.Text(""), Worker.Options.DoneRetention, token),
+            () => SharedLeases.For(Store, lostKeepers).TakeAsync(Store, Keys.Done.Text(""), Worker.Options.DoneRetention, LeaseTraits.Reserved, token),
             (error, _) => PauseBeforeRetry(error),
             token
         );

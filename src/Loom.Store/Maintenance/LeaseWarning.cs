@@ -1,0 +1,34 @@
+using Loom.Store.Diagnostics;
+using Loom.Store.State;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>Warns while the leases are near their limit: once an hour, and at once when the limit is reached.</summary>
+internal sealed class LeaseWarning(ILogger log)
+{
+    private const long AgainMilliseconds = 60 * 60_000;
+
+    private long nearAt = long.MinValue;
+    private long reachedAt = long.MinValue;
+
+    /// <param name="now">Monotonic, in milliseconds.</param>
+    /// <param name="state">As it is now.</param>
+    public void Tick(long now, StateGeneration state)
+    {
+        double share = state.LeaseShare;
+        ref long dueAt = ref share >= 1 ? ref reachedAt : ref nearAt;
+        if (share < LeaseTable.WarningShare || now < dueAt)
+        {
+            return;
+        }
+
+        dueAt = now + AgainMilliseconds;
+        log.LogWarning(
+            StoreEvents.LeasesNearLimit,
+            "The cluster has {Leases} leases, and {Percent:0} % of their limit is used. From 100 % on, puts with a time to live are refused. Locks and job workers have a reserve. See: loom explain leases-near-limit",
+            state.Leases,
+            Math.Floor(100 * share)
+        );
+    }
+}

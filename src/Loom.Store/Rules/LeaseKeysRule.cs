@@ -1,0 +1,70 @@
+using Loom.Store.Mvcc;
+using Loom.Store.State;
+
+namespace Loom.Store.Rules;
+
+/// <summary>
+/// Lets the leases of puts with a time to live follow their keys. Such a lease gets its whole time with its first key, and
+/// ends in the entry that takes its last key away. Otherwise each process that has ever overwritten a key would leave a
+/// lease behind. Only a lease without keys ends here, so no key expires early. Leases of etcd's kind are never touched.
+/// </summary>
+internal static class LeaseKeysRule
+{
+    /// <summary>Adds to a batch of puts and deletes what becomes of their leases.</summary>
+    public static void Follow(StagedView state)
+    {
+        if (state.Leases.EndingWithKeys == 0 || CountMoves(state) is not { } moves)
+        {
+            return;
+        }
+
+        foreach ((long id, int gained) in moves)
+        {
+            _ = state.Leases.TryFind(id, out Lease lease);
+            int before = state.Leases.KeyCountOf(id);
+            if (before == 0 && gained > 0)
+            {
+                state.Batch.SetLease(lease.Used(state.ClusterTime));
+            }
+            else if (before > 0 && before + gained == 0)
+            {
+                state.Batch.EndLease(lease);
+            }
+        }
+    }
+
+    /// <summary>How many keys each such lease gains or loses, in the order of the ids. Null if the batch moves none.</summary>
+    private static SortedDictionary<long, int>? CountMoves(StagedView state)
+    {
+        SortedDictionary<long, int>? moves = null;
+        foreach (ref readonly Change change in state.Batch.Span)
+        {
+            long from = IfEndsWithKeys(state.Leases.LeaseOf(change.Key.Span), state.Leases);
+            long to = IfEndsWithKeys(change.Lease, state.Leases);
+            if (from == to || !IsLastOfItsKey(change, state.Batch))
+            {
+                continue;
+            }
+
+            moves ??= [];
+            if (from != 0)
+            {
+                moves[from] = moves.GetValueOrDefault(from) - 1;
+            }
+
+            if (to != 0)
+            {
+                moves[to] = moves.GetValueOrDefault(to) + 1;
+            }
+        }
+
+        return moves;
+    }
+
+    private static long IfEndsWithKeys(long id, LeaseTable leases) =>
+        id != 0 && leases.TryFind(id, out Lease lease) && lease.EndsWithKeys ? id : 0;
+
+    /// <summary>A transaction may delete a key and put it again. Only its last change says where the key ends up.</summary>
+    private static bool IsLastOfItsKey(in Change change, WriteBatch batch) =>
+        batch.Span.Length == 1 || (batch.TryFind(change.Key, out Change last) && last.At == change.At);
+}
