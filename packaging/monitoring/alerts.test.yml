@@ -413,3 +413,18 @@ tests:
             exp_annotations:
               summary: No worker takes the jobs of the queue mail of loom.
               description: Start a worker that has handlers for their kinds, and read its log.
+
+  - name: LoomSubscriptionLags
+    interval: 4m
+    input_series:
+      - {series: 'loom_store_subscription_lag_seconds{job="loom", instance="a", subscription="orders/sql"}', values: 0x15 240+240x25}
+      - {series: 'loom_store_subscription_lag_seconds{job="loom", instance="a", subscription="orders/search"}', values: 200x40}
+    alert_rule_test:
+      - {alertname: LoomSubscriptionLags, eval_time: 1h, exp_alerts: []}
+      - alertname: LoomSubscriptionLags
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, subscription: orders/sql}
+            exp_annotations:
+              summary: The subscription orders/sql of loom is behind, or no process runs it.
+              description: Run loom doctor, which shows its last error.

@@ -213,3 +213,11 @@ groups:
         annotations:
           summary: No worker takes the jobs of the queue {{ $labels.queue }} of {{ $labels.job }}.
           description: Start a worker that has handlers for their kinds, and read its log.
+
+      - alert: LoomSubscriptionLags
+        expr: min by (job, subscription) (loom_store_subscription_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The subscription {{ $labels.subscription }} of {{ $labels.job }} is behind, or no process runs it.
+          description: Run loom doctor, which shows its last error.

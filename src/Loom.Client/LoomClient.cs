@@ -314,7 +314,7 @@ public sealed class LoomClient : ILoomStore
         ClientHistory history = query.History as ClientHistory ?? calls.Core.Servers.History;
         return query.From.Number == 0
             ? WatchAfterAsync(calls.BeginWatchAsync(history, cancellationToken), request, history, cancellationToken)
-            : Watch(request, history).ReadAsync(cancellationToken);
+            : Watch(request, history).ReadAsync(query.IncludeBookmarks, cancellationToken);
     }
 
     /// <summary>
@@ -363,7 +363,7 @@ public sealed class LoomClient : ILoomStore
     )
     {
         request.StartRevision = (await now.WaitAsync(token).ConfigureAwait(false)).Next.Number;
-        await foreach (WatchBatch batch in Watch(request, history).ReadAsync(token).ConfigureAwait(false))
+        await foreach (WatchBatch batch in Watch(request, history).ReadAsync(showsBookmarks: false, token).ConfigureAwait(false))
         {
             yield return batch;
         }

@@ -66,7 +66,8 @@ public sealed partial class LoomStore
             throw query.History.WatchEnd(Replica.Machine.Current.CompactRevision);
         }
 
-        while (await stream.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+        WatchBookmarks? bookmarks = query.IncludeBookmarks ? new(stream) : null;
+        while (await (bookmarks?.WaitToReadAsync(cancellationToken) ?? stream.WaitToReadAsync(cancellationToken)).ConfigureAwait(false))
         {
             if (stream.TryRead(out WatchMessage? message))
             {

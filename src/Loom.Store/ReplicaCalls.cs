@@ -2,6 +2,7 @@ using Loom.Raft;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 using Loom.Store.Replica;
+using Loom.Store.Subscriptions;
 
 namespace Loom;
 
@@ -64,6 +65,10 @@ internal static class ReplicaCalls
     /// <inheritdoc cref="IRaftNode.Lineage"/>
     public static Raft.Model.Lineage? Lineage(this ILoomReplica store) =>
         store is LoomStore own ? own.Replica.Lineage : Raft.Model.Lineage.Empty;
+
+    /// <inheritdoc cref="StoreReplica.Subscriptions"/>
+    public static IReadOnlyList<SubscriptionReport> Subscriptions(this ILoomReplica store) =>
+        store is LoomStore own ? own.Replica.Subscriptions() : [];
 
     /// <inheritdoc cref="StoreReplica.Load"/>
     public static LoadReport RecentLoad(this ILoomReplica store) => store is LoomStore own ? own.Replica.Load : default;

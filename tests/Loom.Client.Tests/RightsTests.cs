@@ -1,4 +1,5 @@
 using Loom.Client.Tests.Support;
+using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests;
@@ -59,6 +60,34 @@ internal sealed class RightsTests
 
         Assert.That(await ann.Auth.RequireUserAsync(), Is.EqualTo("ann"));
         Assert.That((await root.Auth.GetRolePermissionsAsync("own")).Permissions, Is.EqualTo([OfAnn]));
+    }
+
+    [Test]
+    public async Task A_subscriber_needs_to_read_its_map_and_to_write_its_own_keys()
+    {
+        await root.Map<int, int>("orders").PutAsync(1, 1);
+        await root.Auth.AddRoleAsync("feed");
+        await AddUserAsync("feeder");
+        await root.Auth.GrantRoleAsync("feeder", "feed");
+        await using LoomClient feeder = As("feeder");
+        LoomMap<int, int> map = feeder.Map<int, int>("orders");
+        Mirror<int> target = new();
+        Permission[] needed =
+        [
+            new(PermissionKind.ReadWrite, KeyRange.Prefix("loom/subscriptions/orders/mirror/")),
+            new(PermissionKind.Read, KeyRange.Prefix("orders/")),
+        ];
+        foreach (Permission permission in needed)
+        {
+            await RefusedAsync(LoomErrorCode.PermissionDenied, () =>
+                new Mirror<int>.Subscription(map, target).RunAsync(CancellationToken.None).WaitAsync(Wait.Timeout)
+            );
+            await root.Auth.GrantPermissionAsync("feed", permission);
+        }
+
+        await using IAsyncDisposable running = target.Run(map);
+        await root.Map<int, int>("orders").PutAsync(2, 2);
+        await target.EqualsAsync(map);
     }
 
     [Test]

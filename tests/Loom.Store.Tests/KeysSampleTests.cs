@@ -101,7 +101,7 @@ internal sealed class KeysSampleTests
                 );
             }
 
-            break; // to go on later, watch from batch.Revision.Next
+            break; // or cancel the token
         }
         // end
 

@@ -1,5 +1,6 @@
 using Loom.Jobs;
 using Loom.Store.Inspection;
+using Loom.Store.Subscriptions;
 
 namespace Loom.AspNetCore.Admin;
 
@@ -23,6 +24,9 @@ internal sealed record ClusterReport
 
     /// <summary>The first queues by name, on the replica of the asked member.</summary>
     public IReadOnlyList<QueueReport> Queues { get; set; } = [];
+
+    /// <summary>The subscriptions on the replica of the asked member.</summary>
+    public IReadOnlyList<SubscriptionReport> Subscriptions { get; set; } = [];
 }
 
 /// <summary>A member as the configuration has it, and its responses.</summary>

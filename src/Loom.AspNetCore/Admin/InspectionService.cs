@@ -67,6 +67,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             IsOfObserver = status.Raft.IsObserver,
             NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
             Queues = await QueueSurvey.OfAllAsync(store, stop),
+            Subscriptions = store.Subscriptions(),
             Members = [.. responses.Select(own => Describe(own, status.Raft))],
         };
     }

@@ -12,11 +12,6 @@ namespace Loom.AspNetCore.Clients;
 /// </summary>
 internal static class DataWatch
 {
-    private static readonly TimeSpan BookmarkInterval = TimeSpan.FromSeconds(2);
-
-    // A reader of the history waits to learn that it has all of it. So the pauses begin short, and double.
-    private static readonly TimeSpan FirstInterval = TimeSpan.FromMilliseconds(8);
-
     public static async Task RunAsync(
         ILoomReplica caller,
         StoreHistory history,
@@ -29,27 +24,9 @@ internal static class DataWatch
         watches.Add(0, WatchTranslation.Query(request));
         long told = request.StartRevision - 1;
         await TellAsync(new WatchNews { Revision = told, Bookmark = true });
-        TimeSpan interval = FirstInterval;
-        Task<bool>? more = null;
-        while (true)
+        WatchBookmarks bookmarks = new(watches);
+        while (await bookmarks.WaitToReadAsync(ending))
         {
-            more ??= watches.WaitToReadAsync(ending).AsTask();
-            await ((Task)more)
-                .WaitAsync(interval, CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!more.IsCompleted)
-            {
-                interval =
-                    watches.RequestProgress() || 2 * interval > BookmarkInterval ? BookmarkInterval : 2 * interval;
-                continue;
-            }
-
-            if (!await more)
-            {
-                return;
-            }
-
-            more = null;
             if (
                 watches.TryRead(out WatchMessage? message)
                 && NewsOf(message!) is var news

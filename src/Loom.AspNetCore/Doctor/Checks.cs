@@ -414,6 +414,20 @@ internal static class Checks
         "When the reason for the pause is gone, run: loom jobs resume QUEUE."
     );
 
+    public static readonly Check SubscriptionBehind = Add(
+        "subscription-behind",
+        "A subscription is behind",
+        "A change of its map has waited for five minutes. The handler fails or is too slow, so the target shows old data.",
+        "Read the log of the application, and check the target. If the error names a record that cannot be read, correct or delete that record. The subscription then continues by itself."
+    );
+
+    public static readonly Check SubscriptionStopped = Add(
+        "subscription-stopped",
+        "No process runs a subscription",
+        "Its target gets no changes. The store holds history for it, by default for 24 hours. After that it begins with a new copy.",
+        "Start the application that has the subscription. If it is no longer needed, delete it: loom del loom/subscriptions/MAP/NAME/.state"
+    );
+
     public static IReadOnlyList<Check> All => Known;
 
     public static Check? Find(string code) =>

@@ -30,6 +30,7 @@ internal static class Diagnosis
             .. cluster.Examined.SelectMany(LimitRules.Of),
             .. cluster.Examined.SelectMany(SecurityRules.Of),
             .. facts.Queues.SelectMany(QueueRules.Of),
+            .. facts.Subscriptions.SelectMany(SubscriptionRules.Of),
         ];
     }
 

@@ -28,13 +28,19 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     /// <summary>It refuses the compacted revision as its first, and a stream ends when its server has no leader.</summary>
     public bool IsStrict { get; init; }
 
-    public async IAsyncEnumerable<WatchBatch> ReadAsync([EnumeratorCancellation] CancellationToken token)
+    /// <param name="showsBookmarks">Whether each bookmark beyond the first revision is delivered as an empty batch.</param>
+    /// <param name="token">Ends the watch.</param>
+    public async IAsyncEnumerable<WatchBatch> ReadAsync(bool showsBookmarks, [EnumeratorCancellation] CancellationToken token)
     {
         await foreach (WatchStep step in FollowAsync(token).ConfigureAwait(false))
         {
             if (step.News is { Bookmark: false } news)
             {
                 yield return ClientTranslation.Batch(news);
+            }
+            else if (showsBookmarks && step.News is not null && next > request.StartRevision)
+            {
+                yield return new WatchBatch(new Revision(next - 1), []);
             }
         }
     }

@@ -46,6 +46,8 @@ internal static class StoreEvents
     public static readonly EventId RecordsRepaired = new(3038, nameof(RecordsRepaired));
     public static readonly EventId LeasesNearLimit = new(3039, nameof(LeasesNearLimit));
     public static readonly EventId CopyKept = new(3040, nameof(CopyKept));
+    public static readonly EventId SubscriptionCopies = new(3045, nameof(SubscriptionCopies));
+    public static readonly EventId SubscriptionSkips = new(3046, nameof(SubscriptionSkips));
     public static readonly EventId DirectoryAwaited = new(3050, nameof(DirectoryAwaited));
     public static readonly EventId OpenFailed = new(3051, nameof(OpenFailed));
 }

@@ -1,7 +1,7 @@
 namespace Loom;
 
 /// <summary>Settings of a leader service.</summary>
-public sealed class LeaderServiceOptions
+public class LeaderServiceOptions
 {
     /// <summary>
     /// How long a leader that has died or is cut off stays the leader. Another process takes over about a tenth later.

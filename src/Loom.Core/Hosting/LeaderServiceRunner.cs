@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using Loom.Store.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -7,18 +6,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>
-/// Stands for election, runs the service while it leads, and begins again. Never ends before the host does: what a
-/// service throws is logged, and its process stands again later.
-/// </summary>
+/// <summary>Runs a leader service in a host, and makes a new one for each term. It never ends before the host does.</summary>
 internal sealed class LeaderServiceRunner<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T
 >(ILoomStore store, IServiceProvider services, string name, LeaderServiceOptions options, ILoggerFactory? logs)
     : BackgroundService
     where T : class, ILeaderService
 {
-    private static readonly TimeSpan Complaint = TimeSpan.FromSeconds(10);
-
     private readonly ILogger? log = logs?.CreateLogger("Loom.Store.LeaderService");
 
     /// <inheritdoc cref="IStoreOpening.Opened"/>
@@ -27,121 +21,18 @@ internal sealed class LeaderServiceRunner<
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
-        TimeSpan pause = options.RestartDelay;
-        while (!stoppingToken.IsCancellationRequested)
-        {
-            try
-            {
-                bool sound = await CampaignAsync(stoppingToken).ConfigureAwait(false);
-                pause = sound ? options.RestartDelay : Longer(pause);
-                await Task.Delay(pause, stoppingToken).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
-            {
-                break;
-            }
-        }
+        await new LeaderLoop(store, name, options, logs, ServeAsync).RunAsync(stoppingToken).ConfigureAwait(false);
     }
 
-    private TimeSpan Longer(TimeSpan pause) =>
-        pause * 2 < options.MaxRestartDelay ? pause * 2 : options.MaxRestartDelay;
-
-    /// <summary>One term. True: it was sound.</summary>
-    private async Task<bool> CampaignAsync(CancellationToken stopping)
-    {
-        try
-        {
-            Candidate self = Candidate.Of(await store.GetInfoAsync(stopping).ConfigureAwait(false));
-            LoomElection election = new(
-                store,
-                name,
-                new LoomLockOptions { TimeToLive = options.TimeToLive, LoggerFactory = logs }
-            );
-            await using LockHandle lead = await election
-                .CampaignAsync(Encoding.UTF8.GetBytes(self.ToString()), stopping)
-                .ConfigureAwait(false);
-            return await LeadAsync(lead, self, stopping).ConfigureAwait(false);
-        }
-        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
-        {
-            log?.LogWarning(
-                StoreEvents.CampaignFailed,
-                "Standing for {Name} failed, and is tried again: {Message}",
-                name,
-                exception.Message
-            );
-            return false;
-        }
-    }
-
-    private async Task<bool> LeadAsync(LockHandle lead, Candidate self, CancellationToken stopping)
-    {
-        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(
-            stopping,
-            lead.LostToken
-        );
-        Task giving =
-            options.PreferredDatacenter is { } preferred && preferred != self.Datacenter
-                ? await BeginGivingWayAsync(preferred, ending).ConfigureAwait(false)
-                : Task.CompletedTask;
-
-        // A candidate from the preferred datacenter may be in the queue already. Then the work is not even begun.
-        if (ending.IsCancellationRequested)
-        {
-            await giving.ConfigureAwait(false);
-            return true;
-        }
-
-        log?.LogInformation(StoreEvents.ServiceLeads, "This process leads {Name} ({Token}).", name, lead.FencingToken);
-        long began = Environment.TickCount64;
-        Exception? error = await RunAsync(lead, ending.Token).ConfigureAwait(false);
-        bool ended = ending.IsCancellationRequested;
-        await ending.CancelAsync().ConfigureAwait(false);
-        await giving.ConfigureAwait(false);
-        if (error is null or FenceLostException || (error is OperationCanceledException && ended))
-        {
-            log?.LogInformation(
-                StoreEvents.ServiceLeadEnded,
-                "This process does not lead {Name} any more: {Why}.",
-                name,
-                lead.LostReason
-                    ?? (
-                        stopping.IsCancellationRequested
-                            ? "the host stops"
-                            : error?.Message ?? (ended ? "it gives way" : "the service returned")
-                    )
-            );
-            return true;
-        }
-
-        log?.LogError(
-            StoreEvents.ServiceFailed,
-            error,
-            "The service of {Name} failed. Another process may lead next; this one stands again after a pause.",
-            name
-        );
-        return Environment.TickCount64 - began > options.MaxRestartDelay.TotalMilliseconds;
-    }
-
-    /// <summary>What the service threw, or null.</summary>
-    private async Task<Exception?> RunAsync(LockHandle lead, CancellationToken ending)
+    private async Task ServeAsync(LockHandle lead, CancellationToken ending)
     {
         AsyncServiceScope scope = services.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
         {
-            T? service = null;
+            T service = ActivatorUtilities.CreateInstance<T>(scope.ServiceProvider);
             try
             {
-                service = ActivatorUtilities.CreateInstance<T>(scope.ServiceProvider);
-                Task running = service.RunAsync(lead, ending);
-                await ComplainAsync(running, ending).ConfigureAwait(false);
-                await running.ConfigureAwait(false);
-                return null;
-            }
-            // Whatever a service throws ends its term, not the host.
-            catch (Exception exception)
-            {
-                return exception;
+                await service.RunAsync(lead, ending).ConfigureAwait(false);
             }
             finally
             {
@@ -150,7 +41,7 @@ internal sealed class LeaderServiceRunner<
         }
     }
 
-    private async ValueTask DisposeAsync(T? service)
+    private async ValueTask DisposeAsync(T service)
     {
         try
         {
@@ -163,7 +54,7 @@ internal sealed class LeaderServiceRunner<
                 (service as IDisposable)?.Dispose();
             }
         }
-        // As above.
+        // It must not hide why the term has ended.
         catch (Exception exception)
         {
             log?.LogError(
@@ -173,108 +64,5 @@ internal sealed class LeaderServiceRunner<
                 name
             );
         }
-    }
-
-    /// <summary>
-    /// A service that goes on after its term holds up only this process; its writes are refused by the fence. That it
-    /// does is said again and again.
-    /// </summary>
-    private async Task ComplainAsync(Task running, CancellationToken ending)
-    {
-        try
-        {
-            await running.WaitAsync(ending).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (ending.IsCancellationRequested) { }
-
-        while (
-            await Task.WhenAny(running, Task.Delay(Complaint, CancellationToken.None)).ConfigureAwait(false) != running
-        )
-        {
-            log?.LogWarning(
-                StoreEvents.ServiceOutlivesLead,
-                "The service of {Name} still runs, though its leadership has ended: let it return when its token is cancelled.",
-                name
-            );
-        }
-    }
-
-    /// <summary>
-    /// Reads the line, and returns the task that ends the term once a candidate of a datacenter is in it. If one is there
-    /// already, the term has ended on return. Never throws.
-    /// </summary>
-    private async ValueTask<Task> BeginGivingWayAsync(string datacenter, CancellationTokenSource ending)
-    {
-        byte[] prefix = Encoding.UTF8.GetBytes(name + "/");
-        RangeResult line;
-        try
-        {
-            line = await store
-                .RangeAsync(KeyRange.Prefix(prefix), ReadConsistency.Local, ending.Token)
-                .ConfigureAwait(false);
-        }
-        catch (Exception exception)
-            when (exception is LoomException or ObjectDisposedException or OperationCanceledException)
-        {
-            // This member serves nothing: its hold is as good as lost.
-            return Task.CompletedTask;
-        }
-
-        if (line.KeyValues.Any(pair => Candidate.IsFrom(pair.Value, datacenter)))
-        {
-            return ending.CancelAsync();
-        }
-
-        return FollowAsync(prefix, line.Revision.Next, datacenter, ending);
-    }
-
-    private async Task FollowAsync(byte[] prefix, Revision from, string datacenter, CancellationTokenSource ending)
-    {
-        try
-        {
-            await foreach (
-                WatchBatch batch in store
-                    .WatchAsync(
-                        new WatchQuery(KeyRange.Prefix(prefix)) { From = from, IncludeDeletes = false },
-                        ending.Token
-                    )
-                    .ConfigureAwait(false)
-            )
-            {
-                if (batch.Events.Any(change => Candidate.IsFrom(change.KeyValue.Value, datacenter)))
-                {
-                    log?.LogInformation(
-                        StoreEvents.ServiceGivesWay,
-                        "This process gives {Name} over to a candidate in {Datacenter}.",
-                        name,
-                        datacenter
-                    );
-                    await ending.CancelAsync().ConfigureAwait(false);
-                    return;
-                }
-            }
-        }
-        catch (OperationCanceledException) { }
-        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
-        {
-            // It leads on, where it is: a preference is no promise.
-            log?.LogWarning(
-                StoreEvents.QueueNotFollowed,
-                "The line of {Name} cannot be followed: {Message}",
-                name,
-                exception.Message
-            );
-        }
-    }
-
-    /// <summary>What a candidate says of itself: <c>east1@east</c>.</summary>
-    private sealed record Candidate(string Name, string Datacenter)
-    {
-        public static Candidate Of(StoreInfo info) => new(info.MemberName ?? Environment.MachineName, info.Datacenter);
-
-        public static bool IsFrom(ReadOnlyMemory<byte> said, string datacenter) =>
-            said.Span.EndsWith(Encoding.UTF8.GetBytes("@" + datacenter));
-
-        public override string ToString() => $"{Name}@{Datacenter}";
     }
 }

@@ -25,7 +25,7 @@ internal sealed class Campaign
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        if ((name + "/").StartsWith(Backlog.Prefix, StringComparison.Ordinal))
+        if (options is not { IsLoomsOwn: true } && (name + "/").StartsWith(Backlog.Prefix, StringComparison.Ordinal))
         {
             // A fence on such a key may use the reserve of the quota.
             throw new ArgumentException(

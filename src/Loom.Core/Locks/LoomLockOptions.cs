@@ -29,6 +29,9 @@ public sealed class LoomLockOptions
     /// <summary>Is called when a claim begins to wait for another one.</summary>
     internal Action? Waiting { get; set; }
 
+    /// <summary>The lock belongs to one of Loom's own features, so its name may begin with <c>loom/</c>.</summary>
+    internal bool IsLoomsOwn { get; set; }
+
     internal LoomLockOptions Copy() => (LoomLockOptions)MemberwiseClone();
 
     internal void Check() =>

@@ -39,6 +39,12 @@ public sealed record WatchQuery
     /// </summary>
     public bool IncludeProgress { get; init; }
 
+    /// <summary>
+    /// Also deliver an empty batch as soon as the watch has read all history, and then every two seconds while only other
+    /// keys change. A reader that stores its progress must not wait ten minutes for it.
+    /// </summary>
+    internal bool IncludeBookmarks { get; init; }
+
     /// <summary>A range is a query without options.</summary>
     public static implicit operator WatchQuery(KeyRange range) => new(range);
 }

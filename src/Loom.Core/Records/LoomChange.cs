@@ -3,7 +3,7 @@ using Loom.Store.Model;
 
 namespace Loom;
 
-/// <summary>One change of one typed record, as a watch delivers it.</summary>
+/// <summary>One change of one typed record, as a watch or a subscription delivers it.</summary>
 public sealed record LoomChange<TKey, TValue> : ILoomResult
 {
     /// <summary>Creates an instance for an object initializer or a deserializer.</summary>
@@ -15,8 +15,7 @@ public sealed record LoomChange<TKey, TValue> : ILoomResult
         TKey key,
         TValue? value,
         LoomRecord<TKey, TValue>? previous,
-        Revision revision,
-        Revision resumeFrom
+        Revision revision
     )
     {
         Kind = kind;
@@ -24,7 +23,6 @@ public sealed record LoomChange<TKey, TValue> : ILoomResult
         Value = value;
         Previous = previous;
         Revision = revision;
-        ResumeFrom = resumeFrom;
     }
 
     /// <summary>Whether the record was put or deleted. A record whose time to live has passed is deleted.</summary>
@@ -42,11 +40,9 @@ public sealed record LoomChange<TKey, TValue> : ILoomResult
     public LoomRecord<TKey, TValue>? Previous { get; init; }
 
     /// <summary>The revision of the change. All changes of one transaction have the same.</summary>
+    /// <remarks>
+    /// It is no position from which another process could continue: history is compacted, and revisions repeat if a cluster
+    /// goes back to older disks. A <see cref="LoomSubscription{TKey, TValue}"/> continues after a restart.
+    /// </remarks>
     public required Revision Revision { get; init; }
-
-    /// <summary>
-    /// The revision from which a later watch must begin to miss nothing after this change. In the middle of a
-    /// transaction it is <see cref="Revision"/>, so the changes of that transaction come again.
-    /// </summary>
-    public required Revision ResumeFrom { get; init; }
 }

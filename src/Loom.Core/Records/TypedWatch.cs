@@ -7,30 +7,82 @@ namespace Loom.Store.Records;
 /// <param name="readValue">The value of a pair.</param>
 internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Func<KeyValue, TValue> readValue)
 {
+    /// <summary>Is told of each event that is left out, with the reason why it cannot be read.</summary>
+    public Action<KeyValue, LoomException>? Skipped { get; init; }
+
     /// <summary>Not an iterator itself: the watch begins at the call, not at the first read.</summary>
     public IAsyncEnumerable<LoomChange<TKey, TValue>> Open(
         ILoomStore store,
         KeyRange range,
         Revision from,
         CancellationToken ct
-    ) => ReadAsync(store.WatchAsync(new WatchQuery(range) { From = from, IncludePrevious = true }, ct), ct);
+    ) => ReadAsync(store, store.WatchAsync(new WatchQuery(range) { From = from, IncludePrevious = true }, ct), ct);
+
+    /// <summary>
+    /// Returns the change of an event, or null if it cannot be read and its record has been corrected since. History never
+    /// changes, so a reader could otherwise never get past that event. The correction follows as an event of its own.
+    /// </summary>
+    /// <exception cref="LoomException">UnreadableRecord or OutdatedMap, while the record is not corrected.</exception>
+    public async ValueTask<LoomChange<TKey, TValue>?> ChangeOfAsync(
+        ILoomStore store,
+        WatchEvent change,
+        CancellationToken ct
+    )
+    {
+        try
+        {
+            TKey key = readKey(change.KeyValue);
+            TValue? value = change.Kind == WatchEventKind.Put ? readValue(change.KeyValue) : default;
+            return new(change.Kind, key, value, Previous(key, change), change.KeyValue.ModRevision);
+        }
+        catch (LoomException error) when (IsUnreadable(error))
+        {
+            KeyValue? now = await store.GetAsync(change.KeyValue.Key, ReadConsistency.Local, ct).ConfigureAwait(false);
+
+            // A record of a newer version is not broken. Its delete is no correction, and a newer process can read it.
+            bool isCorrected = now is null ? error.Code == LoomErrorCode.UnreadableRecord : now.ModRevision > change.KeyValue.ModRevision && CanRead(now);
+            if (!isCorrected)
+            {
+                throw;
+            }
+
+            Skipped?.Invoke(change.KeyValue, error);
+            return null;
+        }
+    }
+
+    private static bool IsUnreadable(LoomException error) =>
+        error.Code is LoomErrorCode.UnreadableRecord or LoomErrorCode.OutdatedMap;
 
     private async IAsyncEnumerable<LoomChange<TKey, TValue>> ReadAsync(
+        ILoomStore store,
         IAsyncEnumerable<WatchBatch> batches,
         [EnumeratorCancellation] CancellationToken ct
     )
     {
         await foreach (WatchBatch batch in batches.WithCancellation(ct).ConfigureAwait(false))
         {
-            for (int i = 0; i < batch.Events.Count; i++)
+            foreach (WatchEvent one in batch.Events)
             {
-                WatchEvent change = batch.Events[i];
-                Revision at = change.KeyValue.ModRevision;
-                bool isLast = i + 1 == batch.Events.Count || batch.Events[i + 1].KeyValue.ModRevision != at;
-                TKey key = readKey(change.KeyValue);
-                TValue? value = change.Kind == WatchEventKind.Put ? readValue(change.KeyValue) : default;
-                yield return new(change.Kind, key, value, Previous(key, change), at, isLast ? at.Next : at);
+                if (await ChangeOfAsync(store, one, ct).ConfigureAwait(false) is { } change)
+                {
+                    yield return change;
+                }
             }
+        }
+    }
+
+    private bool CanRead(KeyValue pair)
+    {
+        try
+        {
+            _ = readKey(pair);
+            _ = readValue(pair);
+            return true;
+        }
+        catch (LoomException error) when (IsUnreadable(error))
+        {
+            return false;
         }
     }
 
@@ -40,8 +92,7 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
         {
             return change.Previous is { } old ? new(key, readValue(old), old.ModRevision) : null;
         }
-        catch (LoomException exception)
-            when (exception.Code is LoomErrorCode.UnreadableRecord or LoomErrorCode.OutdatedMap)
+        catch (LoomException error) when (IsUnreadable(error))
         {
             // The put that mends an unreadable record must not end the watch.
             return null;

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Loom.Raft.Diagnostics;
+using Loom.Store.Subscriptions;
 
 namespace Loom.Store.Diagnostics;
 
@@ -129,6 +130,20 @@ internal sealed class StoreMetrics : IDisposable
             "How much of the limit of leases is used. At 1, puts with a time to live are refused."
         );
     }
+
+    /// <summary>Adds the lag of each subscription. Every replica has it, so it is there when no process runs the subscription.</summary>
+    public void ObserveSubscriptions(Func<IReadOnlyList<SubscriptionReport>> subscriptions) =>
+        meter.Gauges(
+            "loom.store.subscription_lag",
+            () =>
+                subscriptions()
+                    .Select(one => new Measurement<double>(
+                        one.LagSeconds,
+                        new KeyValuePair<string, object?>("subscription", one.Name)
+                    )),
+            "How long the oldest change has waited for a subscription, or how long ago a stopped one was last active.",
+            "s"
+        );
 
     public void Dispose() => meter.Dispose();
 

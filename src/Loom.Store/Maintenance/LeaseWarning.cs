@@ -26,7 +26,7 @@ internal sealed class LeaseWarning(ILogger log)
         dueAt = now + AgainMilliseconds;
         log.LogWarning(
             StoreEvents.LeasesNearLimit,
-            "The cluster has {Leases} leases, and {Percent:0} % of their limit is used. From 100 % on, puts with a time to live are refused. Locks and job workers have a reserve. See: loom explain leases-near-limit",
+            "The cluster has {Leases} leases, and {Percent:0} % of their limit is used. From 100 % on, puts with a time to live are refused. Locks and workers have a reserve. See: loom explain leases-near-limit",
             state.Leases,
             Math.Floor(100 * share)
         );

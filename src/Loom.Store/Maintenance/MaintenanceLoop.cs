@@ -4,6 +4,7 @@ using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Diagnostics;
 using Loom.Store.State;
+using Loom.Store.Subscriptions;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Maintenance;
@@ -25,6 +26,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private readonly IRaftNode node;
     private readonly LoomStateMachine machine;
     private readonly Func<Command, CancellationToken, ValueTask<ProposalResult>> propose;
+    private readonly Func<IReadOnlyList<SubscriptionReport>> subscriptions;
     private readonly Func<long>? freeBytes;
     private readonly TimeProvider time;
     private readonly ILogger log;
@@ -58,6 +60,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     /// <param name="machine">Its state.</param>
     /// <param name="options">Quota, watermark, retention.</param>
     /// <param name="propose">Proposes a command, past the checks that these tasks feed.</param>
+    /// <param name="subscriptions">Reads the subscriptions, which may hold history back.</param>
     /// <param name="freeBytes">Free bytes of the data directory's file system; null: there is none.</param>
     /// <param name="time">The host's clock.</param>
     /// <param name="log">Each change of what is refused, once.</param>
@@ -66,6 +69,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         LoomStateMachine machine,
         LoomOptions options,
         Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
+        Func<IReadOnlyList<SubscriptionReport>> subscriptions,
         Func<long>? freeBytes,
         TimeProvider time,
         ILogger log
@@ -74,6 +78,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         this.node = node;
         this.machine = machine;
         this.propose = propose;
+        this.subscriptions = subscriptions;
         this.freeBytes = freeBytes;
         this.time = time;
         this.log = log;
@@ -250,7 +255,11 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             && compaction.Tick(now, leads, state.Revision, state.CompactRevision) is > 0 and long revision
         )
         {
-            compacting = CompactAsync(revision, stop);
+            long allowed = HistoryHolds.Limit(revision, subscriptions(), state.Sizes.InUseBytes, QuotaBytes);
+            if (allowed > Math.Max(0, state.CompactRevision))
+            {
+                compacting = CompactAsync(allowed, isHeldBack: allowed < revision, stop);
+            }
         }
     }
 
@@ -387,7 +396,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         }
     }
 
-    private async Task CompactAsync(long revision, CancellationToken stop)
+    private async Task CompactAsync(long revision, bool isHeldBack, CancellationToken stop)
     {
         AutoCompaction asking = compaction;
         bool refused = false;
@@ -404,7 +413,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
                 }
             })
             .ConfigureAwait(false);
-        if (done)
+
+        // A compaction that was held back stays due, so the rest goes soon after the hold has ended.
+        if (done && !isHeldBack)
         {
             asking.Done(Now);
         }

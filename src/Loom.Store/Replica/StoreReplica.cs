@@ -68,6 +68,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             machine,
             options,
             (command, token) => ProposeCheckedAsync(command, null, token),
+            Subscriptions,
             freeDiskBytes,
             time,
             log
@@ -81,6 +82,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         );
         metrics?.Observe(() => Status);
         metrics?.ObserveLeases(() => machine.Current.Leases, () => machine.Current.LeaseShare);
+        metrics?.ObserveSubscriptions(Subscriptions);
         load = metrics is null ? null : new RecentLoad(metrics.Reads, () => machine.Revision, time);
         WriteHistory = metrics is null ? null : new WriteHistory(metrics.Times, time);
     }

@@ -23,7 +23,7 @@ internal sealed class LeaseTable : ILeaseKeys
     /// </summary>
     public const int MaxForTimeToLive = 450_000;
 
-    /// <summary>Further places, which only Loom's locks, elections and job workers can take.</summary>
+    /// <summary>Further places, which only Loom's locks, elections and workers can take.</summary>
     public const int ReservedLeases = 50_000;
 
     /// <summary>From this <see cref="UsedShare"/> on, the log and the doctor warn.</summary>

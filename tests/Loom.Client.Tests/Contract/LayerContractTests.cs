@@ -41,6 +41,55 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
     }
 
     [Test]
+    public async Task A_subscription_copies_follows_and_continues_after_a_stop()
+    {
+        LoomMap<int, int> map = Store.Map<int, int>(Prefix + "m");
+        Mirror<int> target = new();
+        await map.PutAsync(1, 1);
+        await using (target.Run(map))
+        {
+            await target.EqualsAsync(map);
+            await map.PutAsync(2, 2);
+            await target.EqualsAsync(map);
+        }
+
+        await map.DeleteAsync(1);
+        await using (target.Run(map))
+        {
+            await target.EqualsAsync(map);
+        }
+
+        Assert.That(target.Changes.Select(change => change.Key), Is.EqualTo([2, 1]));
+        Assert.That(target.Copies, Has.Length.EqualTo(1));
+        Assert.That(await map.DeleteSubscriptionAsync("mirror"));
+    }
+
+    [Test]
+    public async Task A_watch_with_bookmarks_says_at_once_that_a_quiet_range_has_not_changed()
+    {
+        Revision from = await Store.PutAsync(Prefix + "other", 1);
+        Revision last = await Store.PutAsync(Prefix + "other", 2);
+        WatchQuery quiet = new(KeyRange.Single(Key("quiet"))) { From = from, IncludeBookmarks = true };
+
+        WatchBatch mark = await Store.WatchAsync(quiet).FirstAsync().AsTask().WaitAsync(Wait.Timeout);
+
+        Assert.That(mark.IsProgress && mark.Revision >= last, mark.ToString());
+    }
+
+    [Test]
+    public async Task The_lease_of_a_time_to_live_ends_with_its_last_key()
+    {
+        await Store.PutAsync(Prefix + "session", 1, TimeSpan.FromHours(7));
+        LeaseId lease = (await Store.GetAsync(Key("session")))!.Lease;
+
+        await Store.DeleteAsync(Prefix + "session");
+
+        Assert.That((await Store.Leases.GetAsync(lease)).Exists, Is.False);
+        await Store.PutAsync(Prefix + "session", 2, TimeSpan.FromHours(7));
+        await Store.DeleteAsync(Prefix + "session");
+    }
+
+    [Test]
     public async Task Callers_of_a_hot_key_each_get_their_own_sum()
     {
         Task<long>[] Add() => [.. Enumerable.Range(0, 30).Select(_ => Store.IncrementAsync(Prefix + "n", 1))];

@@ -70,7 +70,7 @@ internal sealed partial class RecordsSampleTests
         await foreach (LoomChange<long, Order> change in orders.WatchAsync(from: at, ct))
         {
             Console.WriteLine($"{change.Kind} {change.Key}: {change.Previous?.Value} -> {change.Value}");
-            break; // to go on later, watch from change.ResumeFrom
+            break; // or cancel the token
         }
         // end
 

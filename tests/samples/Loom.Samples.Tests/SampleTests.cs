@@ -26,6 +26,11 @@ public sealed class SampleTests
             Shell.Require("haproxy");
         }
 
+        if (name is "Postgres" && !Shell.Has("initdb") && !File.Exists("/usr/lib/postgresql/15/bin/initdb"))
+        {
+            TestRun.Lack("PostgreSQL 15 is not installed (apt-get install postgresql-15)");
+        }
+
         string built = typeof(SampleTests).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
         DirectoryInfo temporary = Directory.CreateTempSubdirectory("loom-samples-");
         try
@@ -48,11 +53,12 @@ public sealed class SampleTests
         }
     }
 
-    [Test]
-    public void The_code_on_the_page_about_a_state_machine_is_that_of_its_sample()
+    [TestCase("own-state-machine.md", "StateMachine")]
+    [TestCase("subscriptions.md", "Postgres")]
+    public void The_code_on_a_page_is_that_of_its_sample(string file, string name)
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embed", "own-state-machine.md"));
-        string[] files = Directory.GetFiles(Path.Combine(Folder, "StateMachine"), "*.cs");
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embed", file));
+        string[] files = Directory.GetFiles(Path.Combine(Folder, name), "*.cs");
         string sample = Unindented(string.Concat(files.Select(File.ReadAllText)));
         string[] blocks = [.. page.Split("```csharp\n")[1..].Select(block => Unindented(block.Split("```")[0]))];
         Assert.That(blocks, Is.Not.Empty);

@@ -1,0 +1,76 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Loom.Store.Subscriptions;
+
+/// <summary>How far a target has come after one batch.</summary>
+/// <param name="Revision">All changes through this revision are delivered. During a copy, the revision that is copied.</param>
+/// <param name="Position">What the target holds then. Each batch has a random one, so no other history repeats it.</param>
+internal sealed record SubscriptionProgress(long Revision, string? Position)
+{
+    /// <summary>Why the copy is made. Null: the copy has ended.</summary>
+    public string? CopyReason { get; init; }
+
+    /// <summary>The last key that the copy has delivered. Empty: none yet. Null: the target was not told of the copy yet.</summary>
+    public byte[]? CopiedThrough { get; init; }
+}
+
+/// <summary>
+/// What the store keeps of a subscription. Only the elected process writes it, under its fence.
+/// </summary>
+/// <remarks>
+/// A batch is written here as <see cref="Offered"/> before the target gets it. So whatever crashes, the target has the
+/// position of <see cref="Done"/> or of <see cref="Offered"/>. Any other position shows that one side has lost writes.
+/// </remarks>
+/// <param name="Epoch">How often the cluster had been restored when the last copy began.</param>
+/// <param name="Done">After the last batch that the target has confirmed.</param>
+/// <param name="CopiedAt">When the last copy began.</param>
+internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, DateTimeOffset CopiedAt)
+{
+    /// <summary>A running subscription writes its state about this often, even if the whole store is idle.</summary>
+    public static readonly TimeSpan Heartbeat = TimeSpan.FromHours(1);
+
+    /// <summary>After the batch that the target is handling, or null.</summary>
+    public SubscriptionProgress? Offered { get; init; }
+
+    public DateTimeOffset SavedAt { get; init; }
+
+    /// <summary>Since when the oldest change that is not handled has waited, at least. Null: none was known at the save.</summary>
+    public DateTimeOffset? BehindSince { get; init; }
+
+    /// <inheritdoc cref="SubscriptionOptions.MaxLag"/>
+    public TimeSpan MaxLag { get; init; }
+
+    /// <summary>What has ended the last term, or null if a batch has succeeded since.</summary>
+    public string? Error { get; init; }
+
+    /// <summary>Null if the bytes are no state, because a caller has overwritten the key.</summary>
+    public static SubscriptionState? Read(ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            SubscriptionState? state = JsonSerializer.Deserialize(bytes.Span, SubscriptionJson.Default.SubscriptionState);
+            return state is { Done.Revision: > 0 } ? state : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, SubscriptionJson.Default.SubscriptionState);
+
+    /// <summary>
+    /// Whether automatic compaction still waits for this subscription. A quiet one may have run for two heartbeats after
+    /// its last save, so that time is added. A new copy gets the whole time again.
+    /// </summary>
+    public bool HoldsHistory(DateTimeOffset now)
+    {
+        DateTimeOffset since = BehindSince ?? SavedAt;
+        return now - (since > CopiedAt ? since : CopiedAt) - (2 * Heartbeat) < MaxLag;
+    }
+}
+
+[JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(SubscriptionState))]
+internal sealed partial class SubscriptionJson : JsonSerializerContext;

@@ -1,0 +1,87 @@
+using Loom.Store.Records;
+
+namespace Loom.Store.Subscriptions;
+
+/// <summary>A subscription as one replica sees it. It travels to the doctor as JSON.</summary>
+internal sealed record SubscriptionReport
+{
+    /// <summary>After so many seconds of lag, a subscription is worth a warning.</summary>
+    public const int LagsTooLong = 300;
+
+    /// <summary>The map and the subscription, such as <c>orders/sql</c>.</summary>
+    public string Name { get; set; } = "";
+
+    /// <summary>It needs the history from this revision on.</summary>
+    public long Revision { get; set; }
+
+    public bool HoldsHistory { get; set; }
+
+    /// <summary>A process runs it now.</summary>
+    public bool IsRunning { get; set; }
+
+    public bool IsCopying { get; set; }
+
+    /// <summary>How long the oldest unhandled change has waited. If no process runs it, the time since it last wrote its state.</summary>
+    public double LagSeconds { get; set; }
+
+    public string? Error { get; set; }
+}
+
+/// <summary>Finds the subscriptions in a replica, for the compaction, the metrics and the doctor. Its work is bounded.</summary>
+internal static class SubscriptionSurvey
+{
+    /// <summary>Further subscriptions, in the order of their names, work but hold no history and are not reported.</summary>
+    public const int MaxSubscriptions = 1000;
+
+    /// <param name="first">Reads the first key of a range, or null if it has none.</param>
+    /// <param name="now">The cluster's date.</param>
+    public static List<SubscriptionReport> Of(Func<KeyRange, KeyValue?> first, DateTimeOffset now)
+    {
+        List<SubscriptionReport> found = [];
+        KeyRange rest = KeyText.Prefix(SubscriptionKeys.Root);
+        string? running = null;
+
+        // A subscription takes two reads: the first key of its election, which sorts first, and its state.
+        for (int reads = 0; reads < 2 * MaxSubscriptions && found.Count < MaxSubscriptions; reads++)
+        {
+            if (first(rest) is not { } pair)
+            {
+                break;
+            }
+
+            string key = KeyText.Of(pair.Key)[SubscriptionKeys.Root.Length..];
+            rest = Scan.Behind(rest, pair.Key, isDescending: false);
+            if (key.IndexOf(SubscriptionKeys.ElectionSuffix + "/", StringComparison.Ordinal) is >= 0 and int end)
+            {
+                running = key[..end];
+                string election = SubscriptionKeys.Root + running + SubscriptionKeys.ElectionSuffix + "/";
+                rest = rest with { Start = KeyText.Prefix(election).End };
+            }
+            else if (
+                key.EndsWith(SubscriptionKeys.StateSuffix, StringComparison.Ordinal)
+                && SubscriptionState.Read(pair.Value) is { } state
+            )
+            {
+                string name = key[..^SubscriptionKeys.StateSuffix.Length];
+                found.Add(Report(name, state, name == running, now));
+            }
+        }
+
+        return found;
+    }
+
+    private static SubscriptionReport Report(string name, SubscriptionState state, bool isRunning, DateTimeOffset now)
+    {
+        DateTimeOffset since = state.BehindSince ?? (isRunning ? now : state.SavedAt);
+        return new SubscriptionReport
+        {
+            Name = name,
+            Revision = state.Done.Revision,
+            HoldsHistory = state.HoldsHistory(now),
+            IsRunning = isRunning,
+            IsCopying = state.Done.CopyReason is not null,
+            LagSeconds = Math.Max(0, Math.Floor((now - since).TotalSeconds)),
+            Error = state.Error,
+        };
+    }
+}
