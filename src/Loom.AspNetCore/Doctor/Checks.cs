@@ -281,6 +281,13 @@ internal static class Checks
         "Keep less history: loom config set history 1h. Or raise the quota: loom config set quota SIZE."
     );
 
+    public static readonly Check LeasesNearLimit = Add(
+        "leases-near-limit",
+        "The leases are near their limit",
+        "Puts with a time to live are refused at 450,000 leases, and other grants at 500,000. One user may have only as many as are still free, so half of that. The finding comes at 80 percent, and is critical when puts are refused. Locks and job workers have a reserve.",
+        "Look for a client that grants a lease for each key, or never revokes its leases: loom lease list. Revoke those, or delete keys with a time to live that you do not need."
+    );
+
     public static readonly Check HistoryLarge = Add(
         "history-large",
         "History is most of the data",
@@ -405,6 +412,20 @@ internal static class Checks
         "A queue is paused",
         "No worker begins a job of the queue. New jobs are still taken in, and use the quota.",
         "When the reason for the pause is gone, run: loom jobs resume QUEUE."
+    );
+
+    public static readonly Check SubscriptionBehind = Add(
+        "subscription-behind",
+        "A subscription is behind",
+        "A change of its map has waited for five minutes. The handler fails or is too slow, so the target shows old data.",
+        "Read the log of the application, and check the target. If the error names a record that cannot be read, correct or delete that record. The subscription then continues by itself."
+    );
+
+    public static readonly Check SubscriptionStopped = Add(
+        "subscription-stopped",
+        "No process runs a subscription",
+        "Its target gets no changes. The store holds history for it, by default for 24 hours. After that it begins with a new copy.",
+        "Start the application that has the subscription. If it is no longer needed, delete it: loom del loom/subscriptions/MAP/NAME/.state"
     );
 
     public static IReadOnlyList<Check> All => Known;

@@ -29,6 +29,9 @@ internal sealed class UpdateQueue
     // So many of the next updates each get a transaction of their own.
     private int alone;
 
+    // It was the last of a run that a unique index has refused. Those before it commit without it, and then it is the first.
+    private WaitingUpdate? suspect;
+
     // Since the last commit ended, a run was given up because one of its callers had left.
     private bool wasLeft;
 
@@ -137,7 +140,7 @@ internal sealed class UpdateQueue
         lock (open.Gate)
         {
             waiting.RemoveAll(static one => one.HasEnded);
-            return taken = stop is null ? [] : [.. waiting.Take(alone > 0 ? 1 : MaxUpdates)];
+            return taken = stop is null ? [] : [.. waiting.TakeWhile((one, i) => i == 0 || one != suspect).Take(alone > 0 ? 1 : MaxUpdates)];
         }
     }
 
@@ -214,14 +217,12 @@ internal sealed class UpdateQueue
         {
             run.ForEach(one => one.End(error));
         }
-        else if (
-            refusal
-                is LoomErrorCode.RequestTooLarge
-                    or LoomErrorCode.TooManyOperations
-                    or LoomErrorCode.UniqueViolation
-                    or LoomErrorCode.IndexNotBuilt
-            && run.Count > 1
-        )
+        else if (refusal is LoomErrorCode.UniqueViolation or LoomErrorCode.IndexNotBuilt && run.Count > 1)
+        {
+            suspect = run[^1];
+            return;
+        }
+        else if (refusal is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations && run.Count > 1)
         {
             // It may be the fault of one of them.
             alone = run.Count + 1;

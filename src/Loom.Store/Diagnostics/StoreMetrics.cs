@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Loom.Raft.Diagnostics;
+using Loom.Store.Subscriptions;
 
 namespace Loom.Store.Diagnostics;
 
@@ -118,6 +119,31 @@ internal sealed class StoreMetrics : IDisposable
             "1: puts are refused here for want of disk."
         );
     }
+
+    /// <summary>Adds the number of leases, and how near they are to their limit.</summary>
+    public void ObserveLeases(Func<int> count, Func<double> usedShare)
+    {
+        meter.Gauge("loom.store.leases", count, "Leases of the cluster.");
+        meter.Gauge(
+            "loom.store.leases_used_ratio",
+            usedShare,
+            "How much of the limit of leases is used. At 1, puts with a time to live are refused."
+        );
+    }
+
+    /// <summary>Adds the lag of each subscription. Every replica has it, so it is there when no process runs the subscription.</summary>
+    public void ObserveSubscriptions(Func<IReadOnlyList<SubscriptionReport>> subscriptions) =>
+        meter.Gauges(
+            "loom.store.subscription_lag",
+            () =>
+                subscriptions()
+                    .Select(one => new Measurement<double>(
+                        one.LagSeconds,
+                        new KeyValuePair<string, object?>("subscription", one.Name)
+                    )),
+            "How long the oldest change has waited for a subscription, or how long ago a stopped one was last active.",
+            "s"
+        );
 
     public void Dispose() => meter.Dispose();
 

@@ -316,11 +316,7 @@ internal sealed class Transcript : IDisposable
             case TransactionResult transaction:
                 return (indent.Length > 0 ? indent : $"revision {transaction.Revision} ")
                     + (transaction.Succeeded ? "then" : "else")
-                    + (
-                        transaction.Results.Count > 100
-                            ? string.Create(CultureInfo.InvariantCulture, $" {transaction.Results.Count} results")
-                            : string.Concat(transaction.Results.Select(inner => "\n" + Show(inner, indent + "  ")))
-                    );
+                    + string.Concat(transaction.Results.Select(inner => "\n" + Show(inner, indent + "  ")));
             default:
                 throw new InvalidOperationException(result.ToString());
         }
