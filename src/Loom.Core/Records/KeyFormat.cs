@@ -14,45 +14,48 @@ internal sealed class KeyFormat
     /// <summary>The character after <see cref="Separator"/>: a key and this end all that belongs to the key.</summary>
     public const char AfterSeparator = '\u0001';
 
-    private readonly Type[] parts;
+    private readonly KeyPartFormat[] parts;
     private readonly bool isTuple;
-    private readonly bool isIndexed;
 
     /// <param name="type">The type of the keys.</param>
     /// <param name="isIndexed">They are values of an index. Those are never read back, so they may lose a scale or a kind.</param>
     /// <exception cref="NotSupportedException">Keys of this type have no order here.</exception>
     public KeyFormat(Type type, bool isIndexed = false)
     {
-        this.isIndexed = isIndexed;
-        type = Underlying(type);
-        isTuple = type.IsValueType && type.IsGenericType && typeof(ITuple).IsAssignableFrom(type);
-        parts = isTuple ? type.GetGenericArguments() : [type];
-        parts = isIndexed ? Array.ConvertAll(parts, Underlying) : parts;
-        if (!Array.TrueForAll(parts, part => KeyPart.FormOf(part, isIndexed) is not null))
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        isTuple = IsTuple(type);
+        try
+        {
+            parts = Array.ConvertAll(isTuple ? type.GetGenericArguments() : [type], part => new KeyPartFormat(part, isIndexed));
+        }
+        catch (NotSupportedException reason)
         {
             throw new NotSupportedException(
                 isIndexed
-                    ? $"{type} cannot be indexed. Use a type that can be a key, DateTime, decimal, or a flat tuple of up to seven of them. For a list, use AddListIndex."
-                    : $"{type} cannot be a key. Use a string, an integer, an enum, bool, Guid, DateOnly, DateTimeOffset, or a flat tuple of up to seven of them."
+                    ? $"{type} cannot be indexed. {reason.Message} An index takes the types of keys, decimal, double, float, TimeSpan, TimeOnly, and flat tuples of up to seven of them. For a list, use AddListIndex."
+                    : $"{type} cannot be a key. {reason.Message} A key is a string, an integer, an enum, bool, Guid, Ulid, DateOnly, DateTime, DateTimeOffset, an id that holds one of them, or a flat tuple of up to seven of them."
             );
         }
     }
 
     /// <summary>The forms of the parts, as the definition of an index stores them.</summary>
-    public string Forms => string.Join(", ", parts.Select(part => KeyPart.FormOf(part, isIndexed)));
+    public string Forms => string.Join(", ", parts.Select(part => part.Form));
 
-    public bool BeginsWithText => parts[0] == typeof(string);
+    public bool BeginsWithText => parts[0].Form == KeyForms.String;
+
+    public static bool IsTuple(Type type) =>
+        type.IsValueType && type.IsGenericType && typeof(ITuple).IsAssignableFrom(type);
 
     public string Write(object? key)
     {
         ArgumentNullException.ThrowIfNull(key);
         if (!isTuple)
         {
-            return KeyPart.Write(parts[0], key);
+            return parts[0].Write(key);
         }
 
         ITuple tuple = (ITuple)key;
-        return string.Join(Separator, parts.Select((part, i) => WritePart(part, tuple[i])));
+        return string.Join(Separator, parts.Select((part, i) => part.Write(tuple[i])));
     }
 
     /// <summary>The text of the first parts of a tuple.</summary>
@@ -60,7 +63,7 @@ internal sealed class KeyFormat
     {
         ArgumentNullException.ThrowIfNull(first);
         return first.Length > 0 && first.Length <= parts.Length
-            ? string.Join(Separator, first.Select((part, i) => WritePart(parts[i], part)))
+            ? string.Join(Separator, first.Select((part, i) => parts[i].Write(part)))
             : throw new ArgumentException($"Give from 1 to {parts.Length} parts of the key.", nameof(first));
     }
 
@@ -74,12 +77,7 @@ internal sealed class KeyFormat
             throw new FormatException($"The key has {texts.Length} parts instead of {parts.Length}.");
         }
 
-        object[] values = [.. parts.Select((part, i) => KeyPart.Read(part, texts[i]))];
+        object[] values = [.. parts.Select((part, i) => part.Read(texts[i]))];
         return (TKey)(isTuple ? Activator.CreateInstance(typeof(TKey), values)! : values[0]);
     }
-
-    private static Type Underlying(Type type) => Nullable.GetUnderlyingType(type) ?? type;
-
-    private string WritePart(Type type, object? part) =>
-        part is null && isIndexed ? KeyPart.Null : KeyPart.Write(type, part);
 }

@@ -16,13 +16,18 @@ internal static class KeyPart
 
     /// <summary>The name of a type's text. Types with the same name can share an index. Null: the type has none.</summary>
     public static string? FormOf(Type type, bool isIndexed) =>
-        IsInteger(type) ? "integer"
-        : type == typeof(string) ? "string"
-        : type == typeof(bool) ? "bool"
-        : type == typeof(Guid) ? "guid"
-        : type == typeof(DateOnly) ? "date"
-        : type == typeof(DateTimeOffset) || (isIndexed && type == typeof(DateTime)) ? "time"
-        : isIndexed && type == typeof(decimal) ? "decimal"
+        IsInteger(type) ? KeyForms.Integer
+        : type == typeof(string) ? KeyForms.String
+        : type == typeof(bool) ? KeyForms.Bool
+        : type == typeof(Guid) ? KeyForms.Guid
+        : type == typeof(DateOnly) ? KeyForms.Date
+        : type == typeof(DateTimeOffset) || type == typeof(DateTime) ? KeyForms.Time
+        : !isIndexed ? null
+        : type == typeof(decimal) ? KeyForms.Decimal
+        : type == typeof(double) ? KeyForms.Double
+        : type == typeof(float) ? KeyForms.Float
+        : type == typeof(TimeSpan) ? KeyForms.Duration
+        : type == typeof(TimeOnly) ? KeyForms.TimeOfDay
         : null;
 
     public static string Write(Type type, object? part)
@@ -49,6 +54,10 @@ internal static class KeyPart
                 Invariant
             ),
             decimal number => WriteDecimal(number),
+            double number => WriteDouble(number),
+            float number => WriteDouble(number),
+            TimeSpan duration => WriteSigned(duration.Ticks),
+            TimeOnly time => time.ToString("O", Invariant),
             _ when Convert.GetTypeCode(part) == TypeCode.UInt64 => Convert
                 .ToUInt64(part, Invariant)
                 .ToString("d20", Invariant),
@@ -63,6 +72,7 @@ internal static class KeyPart
         : type == typeof(DateOnly) ? DateOnly.ParseExact(text, "O", Invariant)
         : type == typeof(DateTimeOffset)
             ? DateTimeOffset.ParseExact(text, TimeFormat, Invariant, DateTimeStyles.AssumeUniversal)
+        : type == typeof(DateTime) ? ((DateTimeOffset)Read(typeof(DateTimeOffset), text)).UtcDateTime
         : ReadInteger(type, text);
 
     /// <summary>Enums are integers here.</summary>
@@ -77,6 +87,22 @@ internal static class KeyPart
     {
         string digits = Math.Abs(number).ToString("f28", Invariant).PadLeft(58, '0');
         return number >= 0 ? digits : "-" + string.Concat(digits.Select(c => c == '.' ? c : (char)('9' - c + '0')));
+    }
+
+    /// <summary>
+    /// 16 hexadecimal digits in the order of <see cref="double.CompareTo(double)"/>: every NaN is one value and comes
+    /// first, and the two zeros are one value. The bits of a positive number rise with it, and those of a negative one
+    /// fall, so these are inverted.
+    /// </summary>
+    private static string WriteDouble(double number)
+    {
+        const ulong sign = 1UL << 63;
+        ulong bits = BitConverter.DoubleToUInt64Bits(number);
+        ulong ordered =
+            double.IsNaN(number) ? 0
+            : number < 0 ? ~bits
+            : bits | sign;
+        return ordered.ToString("x16", Invariant);
     }
 
     private static object ReadInteger(Type type, string text)

@@ -1,0 +1,116 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Recognizes the usual types of ids by reflection, and refuses early what is known not to work. A native program may
+/// show only some members of a type, so safety does not rest on this: <see cref="KeyPartFormat"/> checks each id.
+/// </summary>
+[UnconditionalSuppressMessage("Trimming", "IL2070", Justification = MayBeTrimmed)]
+[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = MayBeTrimmed)]
+internal static class IdShapes
+{
+    private const string MayBeTrimmed = "A type whose members were trimmed is refused, with the advice to register it.";
+
+    /// <exception cref="NotSupportedException">The message says why the type is no id.</exception>
+    public static IdConversion Recognize(Type type)
+    {
+        // Nullable<T> and TimeSpan have the shape of an id, too.
+        if (type.Assembly == typeof(object).Assembly)
+        {
+            throw new NotSupportedException($"Loom has no format for {type.Name} here.");
+        }
+
+        return OfUlid(type) ?? OfWrapper(type);
+    }
+
+    /// <summary>Several packages have this type. The ULID specification gives its text the order of the ids.</summary>
+    private static IdConversion? OfUlid(Type type)
+    {
+        if (type.Name != "Ulid" || type.GetMethod("Parse", [typeof(string)]) is not { IsStatic: true } parse)
+        {
+            return null;
+        }
+
+        MethodInvoker invoker = MethodInvoker.Create(parse);
+        return new(typeof(string), id => id.ToString(), text => invoker.Invoke(null, text)!);
+    }
+
+    private static IdConversion OfWrapper(Type type)
+    {
+        (ConstructorInfo Constructor, PropertyInfo Property)[] pairs =
+        [
+            .. from constructor in type.GetConstructors()
+            from property in type.GetProperties(BindingFlags.Public | BindingFlags.Instance)
+            where Sets(constructor, property)
+            select (constructor, property),
+        ];
+        if (type.IsAbstract || pairs is not [var only] || CountFields(type) > 1)
+        {
+            throw Refusal(
+                type,
+                "does not hold exactly one value with a public constructor and a public property, or the trimmer has removed them"
+            );
+        }
+
+        if (HasReferenceEquality(type))
+        {
+            throw new NotSupportedException(
+                $"Two {type.Name} objects with the same value are not equal. Make the type a record, or override Equals."
+            );
+        }
+
+        MethodInvoker get = MethodInvoker.Create(only.Property.GetMethod!);
+        ConstructorInvoker create = ConstructorInvoker.Create(only.Constructor);
+        IdConversion conversion = new(only.Property.PropertyType, id => get.Invoke(id), value => create.Invoke(value));
+        return IgnoresCase(conversion)
+            ? throw Refusal(type, "ignores case in Equals, so equal ids would get different records unless toValue returns lower case")
+            : conversion;
+    }
+
+    private static bool Sets(ConstructorInfo constructor, PropertyInfo property) =>
+        constructor.GetParameters() is [var parameter]
+        && property.GetMethod is not null
+        && parameter.ParameterType == property.PropertyType
+        && string.Equals(parameter.Name, property.Name, StringComparison.OrdinalIgnoreCase);
+
+    private static int CountFields(Type? type)
+    {
+        const BindingFlags declared =
+            BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.DeclaredOnly;
+        return type is null ? 0 : type.GetFields(declared).Length + CountFields(type.BaseType);
+    }
+
+    /// <summary>A native program does not show whether a method is overridden.</summary>
+    private static bool HasReferenceEquality(Type type) =>
+        RuntimeFeature.IsDynamicCodeSupported
+        && type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType == typeof(object);
+
+    /// <summary>The sample is an address, because such ids often are one, and their constructors check that.</summary>
+    private static bool IgnoresCase(IdConversion conversion)
+    {
+        if (conversion.ValueType != typeof(string))
+        {
+            return false;
+        }
+
+        try
+        {
+            object lower = conversion.FromValue("ann@example.com");
+            object upper = conversion.FromValue("ANN@example.com");
+            return lower.Equals(upper) && !Equals(conversion.ToValue(lower), conversion.ToValue(upper));
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            // The constructor refuses the sample, with an exception of its choice.
+            return false;
+        }
+    }
+
+    private static NotSupportedException Refusal(Type type, string reason) =>
+        new(
+            $"{type.Name} {reason}. If it is an id, call LoomKeyTypes.Register<{type.Name}, TValue>(toValue, fromValue) before you create the map."
+        );
+}
