@@ -66,7 +66,10 @@ internal static class IdShapes
         ConstructorInvoker create = ConstructorInvoker.Create(only.Constructor);
         IdConversion conversion = new(only.Property.PropertyType, id => get.Invoke(id), value => create.Invoke(value));
         return IgnoresCase(conversion)
-            ? throw Refusal(type, "ignores case in Equals, so equal ids would get different records unless toValue returns lower case")
+            ? throw Refusal(
+                type,
+                "ignores case in Equals, so equal ids would get different records unless toValue returns lower case"
+            )
             : conversion;
     }
 

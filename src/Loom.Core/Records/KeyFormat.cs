@@ -26,7 +26,10 @@ internal sealed class KeyFormat
         isTuple = IsTuple(type);
         try
         {
-            parts = Array.ConvertAll(isTuple ? type.GetGenericArguments() : [type], part => new KeyPartFormat(part, isIndexed));
+            parts = Array.ConvertAll(isTuple ? type.GetGenericArguments() : [type], part => new KeyPartFormat(
+                part,
+                isIndexed
+            ));
         }
         catch (NotSupportedException reason)
         {

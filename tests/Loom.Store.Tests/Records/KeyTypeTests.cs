@@ -1,7 +1,6 @@
 using System.Net;
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Tests.Records.Shop;
 
 namespace Loom.Store.Tests.Records;
 
@@ -36,7 +35,12 @@ internal sealed class KeyTypeTests
         await RequireComparerAsync([0m, decimal.Negate(0.0m), 1e-28m, -1e-28m, 0.1m, 0.10m, -0.1m, decimal.MinValue]);
         await RequireComparerAsync([TimeSpan.MinValue, TimeSpan.MaxValue, new(-1), new(0), new(1), new(10, 0, 0, 0)]);
         await RequireComparerAsync([TimeOnly.MinValue, TimeOnly.MaxValue, new(1), new(9, 0), new(10, 0), new(13, 0)]);
-        await RequireComparerAsync<(double, TimeSpan?)>([(0.0, null), (-0.0, null), (0, new(-1)), (double.NaN, new(1))]);
+        await RequireComparerAsync<(double, TimeSpan?)>([
+            (0.0, null),
+            (-0.0, null),
+            (0, new(-1)),
+            (double.NaN, new(1)),
+        ]);
     }
 
     [Test]
@@ -74,7 +78,10 @@ internal sealed class KeyTypeTests
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomMap<DateTime, int> map = new(store, "m");
         DateTime local = Noon.ToLocalTime();
-        Assert.That(async () => await map.PutAsync(local, 1), Throws.ArgumentException.With.Message.Contains("ToUniversalTime"));
+        Assert.That(
+            async () => await map.PutAsync(local, 1),
+            Throws.ArgumentException.With.Message.Contains("ToUniversalTime")
+        );
 
         await map.PutAsync(local.ToUniversalTime(), 1);
         DateTime key = (await map.All().KeysAsync()).Single();
@@ -144,7 +151,10 @@ internal sealed class KeyTypeTests
 
         await RequireKeysAsync([IPAddress.Any, IPAddress.Loopback]);
         _ = new LoomMap<Sku, int>(store, "m");
-        Assert.That(() => LoomKeyTypes.Register<IPAddress, int>(_ => 0, _ => IPAddress.Any), Throws.InvalidOperationException);
+        Assert.That(
+            () => LoomKeyTypes.Register<IPAddress, int>(_ => 0, _ => IPAddress.Any),
+            Throws.InvalidOperationException
+        );
         Assert.That(() => LoomKeyTypes.Register<Sku, int>(_ => 0, _ => default), Throws.InvalidOperationException);
         Assert.That(() => LoomKeyTypes.Register<Guid, int>(_ => 0, _ => default), Throws.ArgumentException);
     }
@@ -223,7 +233,8 @@ internal sealed class KeyTypeTests
 
     internal sealed record Code(string Value)
     {
-        public string Value { get; } = Value.Length > 0 ? Value.ToUpperInvariant() : throw new InvalidDataException("Empty.");
+        public string Value { get; } =
+            Value.Length > 0 ? Value.ToUpperInvariant() : throw new InvalidDataException("Empty.");
     }
 
     internal sealed record Email(string Value)
