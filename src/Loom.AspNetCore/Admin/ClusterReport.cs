@@ -1,3 +1,4 @@
+using Loom.AspNetCore.Records;
 using Loom.Jobs;
 using Loom.Store.Inspection;
 
@@ -20,6 +21,12 @@ internal sealed record ClusterReport
 
     /// <summary>Every member of the configuration, whether it responded or not.</summary>
     public IReadOnlyList<ExaminedMember> Members { get; set; } = [];
+
+    /// <summary>The indexes that need attention, on the replica of the asked member.</summary>
+    public IReadOnlyList<IndexReport> Indexes { get; set; } = [];
+
+    /// <summary>The search for maps has stopped at its limit, so <see cref="Indexes"/> may lack some.</summary>
+    public bool HasUnseenMaps { get; set; }
 
     /// <summary>The first queues by name, on the replica of the asked member.</summary>
     public IReadOnlyList<QueueReport> Queues { get; set; } = [];

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Records;
 using Loom.Client.Protos.Admin;
 using Loom.Jobs;
 using Loom.Raft;
@@ -59,12 +60,15 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             wait,
             stop
         );
+        IndexSurvey indexes = await IndexSurvey.OfAsync(store, store.Time, stop);
         LoomStatus status = store.Status;
         return new ClusterReport
         {
             ClusterId = $"{status.Raft.ClusterId:x}",
             AskedMember = status.Configuration.Find(status.Raft.MemberId)?.Name ?? "",
             IsOfObserver = status.Raft.IsObserver,
+            Indexes = indexes.Indexes,
+            HasUnseenMaps = !indexes.IsComplete,
             NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
             Queues = await QueueSurvey.OfAllAsync(store, stop),
             Members = [.. responses.Select(own => Describe(own, status.Raft))],

@@ -1,22 +1,25 @@
 using System.Text.Json.Nodes;
+using Loom.AspNetCore.Records;
 
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>The key browser. All reads are local and are the caller's own, so the store checks them.</summary>
 internal static class DashboardKeys
 {
+    public const int MostValueBytes = 256 * 1024;
+
     private const int Rows = 50;
     private const int PreviewBytes = 120;
-    private const int MostValueBytes = 256 * 1024;
 
     /// <summary>
     /// One page of the keys that begin with <c>prefix</c>, or of those up to <c>end</c>. It begins at <c>from</c>.
-    /// The keys under a prefix that go on with a '/' are one row, a folder.
+    /// The keys under a prefix that go on with a '/' are one row, a folder. The records of a map have no folders.
     /// </summary>
     public static JsonObject List(DashboardCall call)
     {
         (byte[] prefix, byte[] end, byte[] from) = (call.Bytes("prefix"), call.Bytes("end"), call.Bytes("from"));
-        KeyRange all = end.Length > 0 ? new KeyRange(prefix, end) : KeyRange.Prefix(prefix);
+        KeyRange all = end.Length > 0 ? new KeyRange(prefix, end) : DashboardRecords.Search(call.Store, prefix);
+        bool hasFolders = end.Length == 0 && MapSearch.OfRecord(prefix) is null;
         long total = Count(call.Store, all);
         KeyRange? rest = from.AsSpan().SequenceCompareTo(all.Start.Span) > 0 ? Rest(all, from) : all;
         List<JsonNode> rows = [];
@@ -27,7 +30,7 @@ internal static class DashboardKeys
                 return Page(rows, total, first.Key);
             }
 
-            int slash = end.Length > 0 ? -1 : first.Key.Span[prefix.Length..].IndexOf((byte)'/');
+            int slash = hasFolders ? first.Key.Span[prefix.Length..].IndexOf((byte)'/') : -1;
             if (slash < 0)
             {
                 rows.Add(Row(call.Store.Get(first.Key) ?? first));
@@ -57,8 +60,9 @@ internal static class DashboardKeys
             ? pair
             : null;
 
-    public static JsonObject Row(KeyValue pair, int valueBytes = PreviewBytes) =>
-        new()
+    public static JsonObject Row(KeyValue pair, int valueBytes = PreviewBytes)
+    {
+        JsonObject row = new()
         {
             ["key"] = DashboardCall.Base64(pair.Key),
             ["value"] = DashboardCall.Base64(pair.Value[..Math.Min(pair.Value.Length, valueBytes)]),
@@ -68,6 +72,8 @@ internal static class DashboardKeys
             ["version"] = pair.Version,
             ["leased"] = pair.Lease != LeaseId.None,
         };
+        return DashboardRecords.Describe(row, pair, valueBytes);
+    }
 
     public static long Count(ILoomReplica store, KeyRange range) =>
         store.Range(new RangeQuery(range) { CountOnly = true }).TotalCount;

@@ -386,6 +386,34 @@ internal static class Checks
         "Spread the voters over three datacenters. Compare layouts with: loom plan."
     );
 
+    public static readonly Check IndexNotBuilt = Add(
+        "index-not-built",
+        "An index is not built",
+        "Queries of this index fail or wait, because some records may lack their entries. It is a note for the first ten minutes in which the doctor sees it, if an application runs that has declared the map.",
+        "Read why the last build failed: loom map indexes MAP. Start the version of the application that has the index, and it builds the index. If no application needs the index any more, run: loom map drop-index MAP INDEX."
+    );
+
+    public static readonly Check RecordsPending = Add(
+        "records-pending",
+        "Records are not indexed yet",
+        "An operator or another version of the application has written these records, and only an application that has the index can index them. Until then its queries are slower, and a search from the command line is incomplete. It is a note for the first ten minutes in which the doctor sees it, if an application runs that has declared the map.",
+        "List the records: loom map indexes MAP. Start the version of the application that has the index. If it runs, look in its log for a record that it cannot read, and correct that record with loom map put. If no application needs the index any more, run: loom map drop-index MAP INDEX."
+    );
+
+    public static readonly Check IndexDuplicates = Add(
+        "index-duplicates",
+        "Records share a value of a unique index",
+        "They were written before the index existed, or by a correction or an import, for which the node cannot check uniqueness. A query for that value returns all of them.",
+        "List the records: loom map indexes MAP. Keep one record for each value, and change the others with loom map put, or delete them with loom map del."
+    );
+
+    public static readonly Check MapsNotExamined = Add(
+        "maps-not-examined",
+        "The doctor has not seen all maps",
+        "The doctor finds maps by walking the keys. It stops after 500 maps, or after about 250,000 keys, of which each map counts as 2,000 at most. Indexes beyond that point are not examined.",
+        "See the state of all indexes with: loom map list."
+    );
+
     public static readonly Check JobsDead = Add(
         "jobs-dead",
         "A queue has dead jobs",

@@ -27,6 +27,7 @@ internal static class Diagnosis
             .. ReadLeaseRules.Of(cluster),
             .. SamenessRules.Of(cluster),
             .. SpaceRules.Of(cluster),
+            .. IndexRules.Of(facts),
             .. cluster.Examined.SelectMany(LimitRules.Of),
             .. cluster.Examined.SelectMany(SecurityRules.Of),
             .. facts.Queues.SelectMany(QueueRules.Of),

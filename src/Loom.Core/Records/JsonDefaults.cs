@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -15,6 +16,8 @@ internal static class JsonDefaults
     public static JsonSerializerOptions Options =>
         field ??= new()
         {
+            // Stores Zoë as it is, so that grep finds it. A record is data, and is never placed into HTML unescaped.
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
             IncludeFields = true,
             RespectRequiredConstructorParameters = true,
             Converters = { new EnumNames() },

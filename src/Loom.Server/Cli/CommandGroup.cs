@@ -4,6 +4,7 @@ using Loom.Server.Cli.Cluster;
 using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Cli.Import;
+using Loom.Server.Cli.Maps;
 using Loom.Server.Cli.Security;
 using Loom.Server.Cli.Shell;
 
@@ -33,6 +34,7 @@ internal sealed record CommandGroup(string Title, (Command Command, string Brief
                     (DiffCommand.Create(common), "compare two revisions"),
                     (LeaseCommands.Create(common), "keys that expire"),
                     (LockCommand.Create(common), "run under a lock"),
+                    (MapCommands.Create(common), "records and indexes"),
                     (JobCommands.Create(common), "queues and their jobs"),
                     (CompactCommand.Create(common), "drop old history"),
                 ]

@@ -3,6 +3,7 @@ using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Cli.Maps;
 using Loom.Server.Cli.Security;
 using Loom.Server.Cli.Shell;
 
@@ -45,6 +46,14 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(QueueOutput))]
 [JsonSerializable(typeof(LeaseOutput))]
 [JsonSerializable(typeof(LockOutput))]
+[JsonSerializable(typeof(MapOutput))]
+[JsonSerializable(typeof(MapChangeOutput))]
+[JsonSerializable(typeof(IndexOutput))]
+[JsonSerializable(typeof(RecordOutput))]
+[JsonSerializable(typeof(RecordListOutput))]
+[JsonSerializable(typeof(RecordImportOutput))]
+[JsonSerializable(typeof(ExportStartOutput))]
+[JsonSerializable(typeof(ExportEndOutput))]
 [JsonSerializable(typeof(MemberOutput))]
 [JsonSerializable(typeof(NameOutput))]
 [JsonSerializable(typeof(PairOutput))]

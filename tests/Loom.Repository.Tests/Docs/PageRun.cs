@@ -56,6 +56,11 @@ internal sealed class PageRun : IDisposable
             await run.EnqueueJobAsync();
         }
 
+        if (page.Setup == "records")
+        {
+            await run.AddRecordsAsync();
+        }
+
         return await run.RunAsync();
     }
 
@@ -92,6 +97,18 @@ internal sealed class PageRun : IDisposable
         await stop.CancelAsync();
         await working;
         await jobs.EnqueueAsync("orders"u8.ToArray(), new() { Id = "request-7", Kind = "Export" });
+    }
+
+    /// <summary>Only the library makes indexes. The node then starts from this directory.</summary>
+    private async Task AddRecordsAsync()
+    {
+        await using LoomStore store = await LoomStore.OpenAsync(
+            new LoomOptions { Name = "default", DataDirectory = Path.Combine(root, "work", "loom-data") }
+        );
+        LoomMap<long, Dictionary<string, string>> customers = new(store, "customers");
+        customers.AddIndex("email", customer => customer["Email"], unique: true);
+        await customers.PutAsync(7, new() { ["Name"] = "Ann", ["Email"] = "ann@example.com" });
+        await customers.PutAsync(42, new() { ["Name"] = "Zoë", ["Email"] = "zoe@exmaple.com" });
     }
 
     private async Task<string?> RunAsync()

@@ -16,6 +16,7 @@ setup_node() {
 
 # The same, with the waiting job request-7 in the queue exports. PageRun has put it into ./loom-data.
 setup_jobs() { setup_node; }
+setup_records() { setup_node; }
 
 # east1, west1 and south1 in three datacenters. The reader sits at east1, which also listens on 127.0.0.1:2379.
 setup_cluster() {

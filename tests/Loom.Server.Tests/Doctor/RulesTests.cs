@@ -18,6 +18,32 @@ internal sealed class RulesTests
         ("jobs that are due", p => p.Cluster.Queues = [new() { Cancelled = 1, StalledSeconds = 299 }], ""),
         ("no worker", p => p.Cluster.Queues = [new() { StalledSeconds = 300 }], "Warning jobs-not-taken"),
         ("paused queue", p => p.Cluster.Queues = [new() { IsPaused = true }], "Note queue-paused"),
+        (
+            "a build under way",
+            p => p.Cluster.Indexes = [new() { HasProcess = true, UnchangedSeconds = 599 }],
+            "Note index-not-built"
+        ),
+        (
+            "a build that lasts",
+            p => p.Cluster.Indexes = [new() { HasProcess = true, UnchangedSeconds = 600 }],
+            "Warning index-not-built"
+        ),
+        (
+            "a failed build",
+            p => p.Cluster.Indexes = [new() { HasProcess = true, HasBuildFailed = true }],
+            "Warning index-not-built"
+        ),
+        (
+            "pending, and no application",
+            p => p.Cluster.Indexes = [new() { IsBuilt = true, Pending = 1 }],
+            "Warning records-pending"
+        ),
+        (
+            "duplicates",
+            p => p.Cluster.Indexes = [new() { IsBuilt = true, HasDuplicates = true }],
+            "Warning index-duplicates"
+        ),
+        ("too many keys", p => p.Cluster.HasUnseenMaps = true, "Note maps-not-examined"),
         ("killed", p => p.Kill("c"), "Critical member-down c"),
         ("two killed", KillTwo, "Critical no-quorum; Warning member-unknown b; Warning member-unknown c"),
         ("alone without a quorum", p => p["b"].NoQuorum = true, "Critical member-cut-off b"),

@@ -31,6 +31,30 @@ internal sealed class KeyTests : BrowserTest
     }
 
     [Test]
+    public async Task Records_are_shown_and_found_as_people_write_them()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        LoomMap<(string, int), byte[]> map = new(fleet["east1"], "customers");
+        map.SetVersion(2, (_, _) => []);
+        await map.PutAsync(("a/b", 7), Bytes("{}"));
+        await map.PutAsync(("acme", 42), Bytes("""{"Name":"Zo\u00EB"}"""));
+
+        await Tab.GotoAsync(fleet.Url("east1") + "#/keys");
+        await Link("customers/").ClickAsync();
+        await Link("r/").ClickAsync();
+        await Expect(Rows("Keys").Locator("a")).ToHaveTextAsync(["a/b,7", "acme,42"]);
+        await Expect(Rows("Keys").Last.Locator("span.code")).ToHaveTextAsync("""{"Name":"Zoë"}""");
+
+        await Tab.GetByLabel("Keys that begin with").FillAsync("customers/r/acme,42");
+        await Tab.Keyboard.PressAsync("Enter");
+        await Expect(Rows("Keys").Locator("a")).ToHaveTextAsync(["acme,42"]);
+        await Link("acme,42").ClickAsync();
+        await Expect(Group("Value")).ToContainTextAsync("\"Name\": \"Zoë\"");
+        await Expect(View).ToContainTextAsync("Record acme,42 of the map customers, with version 2");
+        await Expect(View).Not.ToContainTextAsync("Only the first");
+    }
+
+    [Test]
     public async Task The_history_goes_through_deletions_and_ends_at_the_compaction()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");

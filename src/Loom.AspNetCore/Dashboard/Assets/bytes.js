@@ -38,7 +38,7 @@ export const nameOf = (base64) => show(fromBase64(base64));
 export const keyLink = (key, text = nameOf(key)) => h("a.code", { href: route("key", { key }) }, text);
 
 /** The beginning of a value, on one line. */
-export function preview({ value, size }) {
+export function preview({ value, size: stored, shownSize: size = stored }) {
   const bytes = fromBase64(value);
   const text = decode(bytes, bytes.length < size)
     ?.replace(/\s+/g, " ")
@@ -47,7 +47,7 @@ export function preview({ value, size }) {
 }
 
 /** A value as lines: indented JSON, text, or rows of hexadecimal bytes. */
-export function linesOf({ value, size }, raw) {
+export function linesOf({ value, size: stored, shownSize: size = stored }, raw) {
   const bytes = fromBase64(value);
   const text = decode(bytes, bytes.length < size);
   if (text == null) {

@@ -63,8 +63,15 @@ export function key(parameters) {
 
   function values({ before, after, lines, changes }) {
     if (!after) return note("plain", "There is no value at this revision.");
-    const cut = [before, after].find((value) => value && fromBase64(value.value).length < value.size);
+    const isCut = (row) => row && fromBase64(row.value).length < (row.shownSize ?? row.size);
+    const cut = [before, after].find(isCut);
+    const { record } = after;
     return [
+      record &&
+        note(
+          "plain",
+          `Record ${record.key} of the map ${record.map}, with version ${record.version} of its type. To correct it, run: loom map put`,
+        ),
       cut &&
         note(
           "warn",

@@ -71,7 +71,9 @@ export function crumbs(key) {
 
 function columns(hidden) {
   const isFolder = (row) => row.count != null;
-  const name = (row) => show(fromBase64(row.key).subarray(hidden)) || nameOf(row.key);
+  const recordName = ({ map, key }) => (hidden ? key : `${map}/r/${key}`);
+  const name = (row) =>
+    row.record ? recordName(row.record) : show(fromBase64(row.key).subarray(hidden)) || nameOf(row.key);
   const folder = (row) => h("a.code.folder", { href: route("keys", { prefix: row.key }) }, name(row));
   return [
     [

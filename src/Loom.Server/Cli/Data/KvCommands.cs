@@ -1,5 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text;
+using Loom.AspNetCore.Records;
+using Loom.Server.Cli.Maps;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 
@@ -16,9 +19,7 @@ internal static class KvCommands
         return common.SetAction(command, async (parsed, session) =>
         {
             PutOperation put = options.Operation(parsed, session.ReadInput);
-            PutResult response = await session.Client.WriteAsync(store =>
-                store.PutAsync(put, session.CancellationToken)
-            );
+            PutResult response = await PutAsync(session, put);
             if (session.Data.IsJson)
             {
                 session.Data.Json(new PutOutput(response.Revision.Number, PairOutput.OrNull(response.Previous)));
@@ -52,6 +53,11 @@ internal static class KvCommands
             if (request.Range.IsSingle && response.TotalCount == 0 && !request.CountOnly)
             {
                 session.Note($"not found: {DataWriter.Printable(request.Range.Start)}");
+                if (MapSearch.OfRecord(request.Range.Start) is not null)
+                {
+                    session.Note("For a record of a map, use: loom map get MAP KEY");
+                }
+
                 return ExitCode.NotFound;
             }
 
@@ -88,6 +94,25 @@ internal static class KvCommands
 
             return ExitCode.Ok;
         });
+    }
+
+    private static async Task<PutResult> PutAsync(CommandSession session, PutOperation put)
+    {
+        try
+        {
+            return await session.Client.WriteAsync(store => store.PutAsync(put, session.CancellationToken));
+        }
+        catch (CommandException refusal)
+            when (refusal.Code == LoomError.NameOf(LoomErrorCode.OutdatedMap) && MapSearch.OfRecord(put.Key) is { } map)
+        {
+            string name = Encoding.UTF8.GetString(map.Name.Span);
+            throw new CommandException(
+                refusal.ExitCode,
+                $"the key is a record of the map {name}, whose indexes would miss a plain put. Nothing was applied",
+                $"read its revision with loom map get {name} KEY, and then run: loom map put {name} KEY JSON --if-revision REVISION",
+                refusal.Code
+            );
+        }
     }
 
     private static void WriteRange(DataWriter data, RangeQuery request, RangeResult response, bool valueOnly)

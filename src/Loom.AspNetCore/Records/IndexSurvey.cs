@@ -1,0 +1,83 @@
+using System.Runtime.CompilerServices;
+using Loom.Store.Model;
+using Loom.Store.Records;
+
+namespace Loom.AspNetCore.Records;
+
+/// <summary>The indexes on one replica that need attention. It needs no quorum, and its work is bounded.</summary>
+/// <param name="Indexes">Those that are not built, or have pending records or duplicates.</param>
+/// <param name="IsComplete">False if the store has too many keys or maps to look at all of them.</param>
+internal sealed record IndexSurvey(IReadOnlyList<IndexReport> Indexes, bool IsComplete)
+{
+    // The doctor waits two seconds for the whole report.
+    private const int MaxReads = 250;
+    private const int MaxMaps = 500;
+
+    // Keys have revisions and no times. So a member remembers since when its surveys have seen each fault.
+    private static readonly ConditionalWeakTable<object, Dictionary<Fault, long>> FirstSeen = [];
+
+    public static async Task<IndexSurvey> OfAsync(ILoomStore store, TimeProvider time, CancellationToken token)
+    {
+        List<MapState> maps = [];
+        try
+        {
+            (List<string> names, bool isComplete) = await MapSearch.FindAsync(store, KeyRange.All, MaxReads, token);
+            foreach (string name in names.Take(MaxMaps))
+            {
+                maps.Add(await MapState.ReadAsync(store, new MapKeys(name), ReadConsistency.Local, token));
+            }
+
+            return new(Describe(store, time, maps), isComplete && names.Count <= MaxMaps);
+        }
+        catch (LoomException)
+        {
+            // The replica cannot be read. The other findings say why, and must still be given.
+            return new([], IsComplete: true);
+        }
+    }
+
+    private static List<IndexReport> Describe(ILoomStore store, TimeProvider time, List<MapState> maps)
+    {
+        Dictionary<Fault, long> before = FirstSeen.GetOrCreateValue(store.Shared);
+        Dictionary<Fault, long> now = [];
+        List<IndexReport> reports = [];
+        foreach (MapState map in maps)
+        {
+            string name = KeyText.Of(map.Keys.Name);
+            foreach (IndexStatus index in map.Indexes.Where(NeedsAttention))
+            {
+                Fault fault = new(name, index.Stored.Id, CauseOf(index));
+                now[fault] = before.GetValueOrDefault(fault, time.GetTimestamp());
+                reports.Add(
+                    new IndexReport
+                    {
+                        Map = name,
+                        Name = index.Stored.Name,
+                        IsBuilt = index.Stored.IsBuilt,
+                        HasBuildFailed = index.Stored.Problem is not null,
+                        HasDuplicates = index.Stored.Duplicates is not null,
+                        Pending = index.Pending.TotalCount,
+                        HasProcess = map.Processes > 0,
+                        UnchangedSeconds = time.GetElapsedTime(now[fault]).TotalSeconds,
+                    }
+                );
+            }
+        }
+
+        FirstSeen.AddOrUpdate(store.Shared, now);
+        return reports;
+    }
+
+    private static bool NeedsAttention(IndexStatus index) =>
+        index is not { Stored: { IsBuilt: true, Duplicates: null }, Pending.TotalCount: 0 };
+
+    private static Revision CauseOf(IndexStatus index) =>
+        index is { Stored.IsBuilt: true, Pending.KeyValues: [var mark, ..] }
+            ? mark.CreateRevision
+            : index.Stored.Created;
+
+    /// <param name="Map">The name of the map.</param>
+    /// <param name="Index">The id of the index.</param>
+    /// <param name="Cause">The revision that defined the unbuilt index, or that made its first record pending.</param>
+    private readonly record struct Fault(string Map, string Index, Revision Cause);
+}

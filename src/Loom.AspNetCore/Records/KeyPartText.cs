@@ -1,0 +1,65 @@
+using System.Globalization;
+using Loom.Store.Records;
+
+namespace Loom.AspNetCore.Records;
+
+/// <summary>Turns what a person writes into the stored text of one part of a key, or of an indexed value.</summary>
+internal static class KeyPartText
+{
+    private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
+
+    // Only ISO 8601, because 01/02/2026 means different days to different people.
+    private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
+    private static readonly string[] TimeOfDayFormats = ["HH:mm:ss.FFFFFFF", "HH:mm"];
+
+    /// <param name="form">One of <see cref="KeyForms"/>.</param>
+    /// <param name="text">The value, without quotes.</param>
+    /// <returns>Null if the text is no value of this form.</returns>
+    public static string? Parse(string form, string text) =>
+        ValueOf(form, text) is { } value ? KeyPart.Write(value.GetType(), value) : null;
+
+    /// <summary>Returns a value of this form for a message.</summary>
+    public static string Example(string form) =>
+        form switch
+        {
+            KeyForms.Integer => "42 (for an enum, its number)",
+            KeyForms.Bool => "true",
+            KeyForms.Guid => "0f8fad5b-d9cb-469f-a165-70867728950e",
+            KeyForms.Date => "2026-01-31",
+            KeyForms.Time => "2026-01-31T12:00:00Z",
+            KeyForms.Decimal or KeyForms.Double or KeyForms.Float => "12.5",
+            KeyForms.Duration => "01:30:00",
+            KeyForms.TimeOfDay => "13:05:00",
+            _ => "ann",
+        };
+
+    private static object? ValueOf(string form, string text) =>
+        form switch
+        {
+            KeyForms.String => text,
+            KeyForms.Integer when long.TryParse(text, NumberStyles.AllowLeadingSign, Invariant, out long value) =>
+                value,
+            KeyForms.Integer when ulong.TryParse(text, NumberStyles.None, Invariant, out ulong value) => value,
+            KeyForms.Bool when bool.TryParse(text, out bool value) => value,
+            KeyForms.Guid when Guid.TryParseExact(text, "D", out Guid value) => value,
+            KeyForms.Date when DateOnly.TryParseExact(text, "O", Invariant, default, out DateOnly value) => value,
+            KeyForms.Time
+                when DateTimeOffset.TryParseExact(
+                    text,
+                    TimeFormats,
+                    Invariant,
+                    DateTimeStyles.AssumeUniversal,
+                    out DateTimeOffset value
+                ) => value,
+            KeyForms.Decimal when decimal.TryParse(text, NumberStyles.Float, Invariant, out decimal value) => value,
+            KeyForms.Double when double.TryParse(text, NumberStyles.Float, Invariant, out double value) => value,
+            KeyForms.Float when float.TryParse(text, NumberStyles.Float, Invariant, out float value) => value,
+            // Without a colon, .NET would read 90 as 90 days.
+            KeyForms.Duration
+                when text.Contains(':', StringComparison.Ordinal)
+                    && TimeSpan.TryParseExact(text, "c", Invariant, out TimeSpan value) => value,
+            KeyForms.TimeOfDay
+                when TimeOnly.TryParseExact(text, TimeOfDayFormats, Invariant, default, out TimeOnly value) => value,
+            _ => null,
+        };
+}

@@ -1,0 +1,79 @@
+using System.Text.Unicode;
+using Loom.Jobs;
+using Loom.Store.Model;
+using Loom.Store.Records;
+
+namespace Loom.AspNetCore.Records;
+
+/// <summary>
+/// Finds the maps of a store. No list of them is stored, because a map without indexes writes nothing but its records.
+/// So the search walks the keys without their values, and jumps over the rest of each map that it meets.
+/// </summary>
+internal static class MapSearch
+{
+    /// <summary>How many keys one read fetches.</summary>
+    public const int PageKeys = 1_000;
+
+    private static readonly KeyRange JobRange = KeyRange.Prefix(JobKeys.Root);
+
+    /// <summary>Whether an application could have given this name to a map.</summary>
+    public static bool IsName(ReadOnlyMemory<byte> name) =>
+        Utf8.IsValid(name.Span)
+        && !KeyText.Of(name).Split('/').Contains("")
+        && MapKeys.PartOf(new MapKeys(name).Record([]), out int length) == MapPart.Record
+        && length == name.Length;
+
+    /// <summary>Returns the map of which this key is a record, or null.</summary>
+    public static MapKeys? OfRecord(ReadOnlyMemory<byte> key) =>
+        MapKeys.PartOf(key.Span, out int length) == MapPart.Record && IsMap(key[..length]) ? new(key[..length]) : null;
+
+    /// <summary>Returns the names of the maps that have a record or an index, in order.</summary>
+    /// <param name="store">Its replica is read as it is.</param>
+    /// <param name="range">Where to look.</param>
+    /// <param name="maxReads">The search ends after so many reads, and is then not complete.</param>
+    /// <param name="token">Stops the search.</param>
+    public static async Task<(List<string> Names, bool IsComplete)> FindAsync(
+        ILoomStore store,
+        KeyRange range,
+        int maxReads,
+        CancellationToken token
+    )
+    {
+        SortedSet<string> names = new(StringComparer.Ordinal);
+        for (int reads = 0; reads < maxReads; reads++)
+        {
+            RangeQuery query = new(range) { KeysOnly = true, Limit = PageKeys };
+            RangeResult page = (await Scan.StepAsync(new Reader(store), query, [], ReadConsistency.Local, token))[0];
+            names.UnionWith(page.KeyValues.Select(pair => NameOf(pair.Key)).OfType<string>());
+            if (!page.HasMore)
+            {
+                return ([.. names], true);
+            }
+
+            range = range with { Start = Behind(page.KeyValues[^1].Key) };
+        }
+
+        return ([.. names], false);
+    }
+
+    /// <summary>The id of a job may contain <c>/r/</c>, too.</summary>
+    private static bool IsMap(ReadOnlyMemory<byte> name) => IsName(name) && !IsOfJobs(name);
+
+    private static bool IsOfJobs(ReadOnlyMemory<byte> key) => key.Span.StartsWith(JobRange.Start.Span);
+
+    private static string? NameOf(ReadOnlyMemory<byte> key) =>
+        MapKeys.PartOf(key.Span, out int length) is MapPart.Record or MapPart.IndexState && IsMap(key[..length])
+            ? KeyText.Of(key[..length])
+            : null;
+
+    /// <summary>Returns the next key that could belong to another map.</summary>
+    private static ReadOnlyMemory<byte> Behind(ReadOnlyMemory<byte> key) =>
+        IsOfJobs(key)
+            ? JobRange.End
+            : MapKeys.PartOf(key.Span, out int length) switch
+            {
+                MapPart.Record => new MapKeys(key[..length]).Records.End,
+                MapPart.Derived => new MapKeys(key[..length]).Derived.End,
+                _ => (byte[])[.. key.Span, 0],
+            };
+}

@@ -1,0 +1,167 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using Loom.Store.Model;
+using Loom.Store.Records;
+
+namespace Loom.AspNetCore.Records;
+
+/// <summary>
+/// The key of a record as people write it, for <c>loom map</c> and the dashboard: <c>42</c>, <c>acme,42</c>,
+/// <c>"Doe, Ann"</c>. The node does not know the application's types, so it goes by the stored text. Each stored key has
+/// one text, and <see cref="Parse"/> turns that text back into exactly this key.
+/// </summary>
+internal static class RecordKeyText
+{
+    /// <summary>A tuple has no more parts. The limit also bounds the number of readings of a text.</summary>
+    private const int MaxParts = 7;
+
+    /// <param name="id">The stored key, without the prefix of its map.</param>
+    public static string Show(ReadOnlySpan<byte> id) => Join(id, ShowPart);
+
+    /// <summary>Shows the stored text of each part in quotes, which has only one reading.</summary>
+    public static string ShowQuoted(ReadOnlySpan<byte> id) => Join(id, Quote);
+
+    /// <summary>Returns the stored key for which <see cref="Show"/> returns this text.</summary>
+    /// <exception cref="FormatException">A quote or an escape is broken.</exception>
+    public static byte[] Parse(string text) => KeyWords.Join(KeyWords.Split(text).Select(word => ReadingsOf(word)[0]));
+
+    /// <summary>
+    /// Returns all stored keys that a person may mean by this text. A shell removes quotes, so <c>42</c> may be a string,
+    /// and <c>Doe, Ann</c> may be one string and no tuple. The caller looks which of them exists.
+    /// </summary>
+    public static List<byte[]> Readings(string text)
+    {
+        byte[] whole = Encoding.UTF8.GetBytes(text);
+        List<KeyWord> words;
+        try
+        {
+            words = KeyWords.Split(text);
+        }
+        catch (FormatException)
+        {
+            return [whole];
+        }
+
+        List<byte[][]> keys =
+        [
+            [],
+        ];
+        foreach (KeyWord word in words)
+        {
+            byte[][] readings = words.Count <= MaxParts ? ReadingsOf(word) : ReadingsOf(word)[..1];
+            keys = [.. from key in keys from reading in readings select (byte[][])[.. key, reading]];
+        }
+
+        List<byte[]> ids = [.. keys.Select(KeyWords.Join)];
+        if (words.Count > 1 && !words.Exists(word => word.IsQuoted))
+        {
+            ids.Add(whole);
+        }
+
+        return ids;
+    }
+
+    /// <summary>For each reading of a text, returns the range of the records whose keys begin with these whole parts.</summary>
+    public static IEnumerable<KeyRange> RangesOf(MapKeys map, string text) =>
+        Readings(text).Select(id => new KeyRange(map.Record(id), map.Record([.. id, (byte)KeyFormat.AfterSeparator])));
+
+    /// <summary>The first reading is the one that <see cref="Show"/> means.</summary>
+    private static byte[][] ReadingsOf(KeyWord word)
+    {
+        if (word.IsQuoted)
+        {
+            return [word.Bytes];
+        }
+
+        if (StoredInteger(word.Text) is { } number)
+        {
+            return number == word.Text ? [word.Bytes] : [KeyText.Bytes(number), word.Bytes];
+        }
+
+        string? usual = KeyPartText.Parse(KeyForms.Guid, word.Text) ?? KeyPartText.Parse(KeyForms.Time, word.Text);
+        return usual is null || usual == word.Text ? [word.Bytes] : [word.Bytes, KeyText.Bytes(usual)];
+    }
+
+    /// <summary>Returns null unless the text is an integer in its shortest spelling. So <c>007</c> is a string.</summary>
+    private static string? StoredInteger(string text) =>
+        KeyPartText.Parse(KeyForms.Integer, text) is { } stored && ShowInteger(stored) == text ? stored : null;
+
+    /// <summary>Returns null unless the text is exactly what a map stores for an integer.</summary>
+    private static string? ShowInteger(string stored)
+    {
+        bool isNegative = stored.StartsWith('-');
+        if (
+            stored.Length != 20
+            || !ulong.TryParse(stored.AsSpan(isNegative ? 1 : 0), NumberStyles.None, null, out ulong digits)
+        )
+        {
+            return null;
+        }
+
+        Int128 number = isNegative ? (Int128)digits + long.MinValue : digits;
+        string shown = number.ToString(CultureInfo.InvariantCulture);
+        return KeyPartText.Parse(KeyForms.Integer, shown) == stored ? shown : null;
+    }
+
+    private static string Join(ReadOnlySpan<byte> id, Func<byte[], string> show)
+    {
+        List<string> parts = [];
+        foreach (Range part in id.Split((byte)KeyFormat.Separator))
+        {
+            parts.Add(show(id[part].ToArray()));
+        }
+
+        return string.Join(',', parts);
+    }
+
+    private static string ShowPart(byte[] part)
+    {
+        string text = Encoding.UTF8.GetString(part);
+        if (ShowInteger(text) is { } number)
+        {
+            return number;
+        }
+
+        bool isPlain = text.Length > 0 && text.All(IsPlain) && StoredInteger(text) is null;
+        return isPlain ? text : Quote(part);
+    }
+
+    /// <summary>Such a character needs no quotes, neither here nor in a shell.</summary>
+    private static bool IsPlain(char letter) =>
+        char.IsLetterOrDigit(letter) || letter is '-' or '_' or '.' or ':' or '/' or '@' or '+' or '=';
+
+    private static string Quote(byte[] part)
+    {
+        StringBuilder text = new("\"");
+        for (ReadOnlySpan<byte> rest = part; !rest.IsEmpty; )
+        {
+            bool isText = Rune.DecodeFromUtf8(rest, out Rune letter, out int length) == OperationStatus.Done;
+            if (isText && IsVisible(letter))
+            {
+                text.Append(letter.Value is '"' or '\\' ? "\\" : "").Append(letter.ToString());
+            }
+            else
+            {
+                foreach (byte one in rest[..length])
+                {
+                    text.Append(CultureInfo.InvariantCulture, $"\\x{one:x2}");
+                }
+            }
+
+            rest = rest[length..];
+        }
+
+        return text.Append('"').ToString();
+    }
+
+    /// <summary>An invisible character would let one key look like another, or break the line.</summary>
+    private static bool IsVisible(Rune letter) =>
+        Rune.GetUnicodeCategory(letter)
+            is not (
+                UnicodeCategory.Control
+                or UnicodeCategory.Format
+                or UnicodeCategory.LineSeparator
+                or UnicodeCategory.ParagraphSeparator
+            );
+}

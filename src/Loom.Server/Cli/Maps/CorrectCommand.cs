@@ -1,0 +1,158 @@
+using System.CommandLine;
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using Loom.AspNetCore.Records;
+using Loom.Server.Errors;
+using Loom.Store.Model;
+using Loom.Store.Records;
+
+namespace Loom.Server.Cli.Maps;
+
+/// <summary><c>loom map put</c>: an operator corrects one record.</summary>
+internal static class CorrectCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Command command = new(
+            "put",
+            "Correct a record, and keep its time to live and version; exit code 4 when it has changed since you read it"
+        );
+        Argument<string> key = command.KeyArgument();
+        Argument<string?> value = command.Optional<string?>(
+            "value",
+            "the whole new value: JSON, or base64:BYTES for another format; without it, or with -, standard input"
+        );
+        Option<long?> read = command.Option<long?>(
+            "--if-revision",
+            "the revision that loom map get has shown (required)"
+        );
+        return MapCommands.OnMap(common, command, async (parsed, map) =>
+        {
+            string written = parsed.GetRequiredValue(key);
+            long revision = OptionValues.Positive(parsed, read)
+                ?? throw CommandException.Usage(
+                    "--if-revision is missing, so this could overwrite a change of the application; nothing was changed",
+                    $"add the revision that this command shows: loom map get {map.Name} {MapCommands.ForShell(written)}"
+                );
+            byte[] input = parsed.GetValue(value) is { } text and not "-"
+                ? Encoding.UTF8.GetBytes(text)
+                : map.Session.ReadInput();
+            await CorrectAsync(map, await map.RequireRecordAsync(written), revision, input);
+            return ExitCode.Ok;
+        });
+    }
+
+    /// <summary>Says who indexes records that an operator has written. It says nothing for a map without indexes.</summary>
+    public static void NotePending(MapSession map, MapState state, string what)
+    {
+        if (state.Indexes.Count == 0)
+        {
+            return;
+        }
+
+        string names = string.Join(", ", state.Indexes.Select(index => index.Stored.Name).Distinct());
+        map.Session.Note(
+            $"The application will index {what} afterwards ({names}). Follow that with: loom map indexes {map.Name}"
+        );
+        if (state.Indexes.Any(index => IndexDefinition.IsUniqueId(index.Stored.Id)))
+        {
+            map.Session.Note("Unique values were not checked. That command will also show any duplicates.");
+        }
+    }
+
+    private static async Task CorrectAsync(MapSession map, KeyValue record, long revision, byte[] input)
+    {
+        if (record.ModRevision.Number != revision)
+        {
+            throw map.Changed(map.KeyOf(record.Key), revision);
+        }
+
+        (int version, ReadOnlyMemory<byte> old) = RecordVersion.Split(record.Value);
+        (byte[] value, string[] removed) = input.AsSpan().StartsWith("base64:"u8)
+            ? (BytesOf(input), [])
+            : JsonOf(input, old);
+        MapState state = await map.ReadStateAsync();
+        PutOperation put = new(record.Key, RecordVersion.Add(version, value))
+        {
+            KeepLease = true,
+            IndexedValues = IndexedValues.Correction,
+        };
+        Revision written = await map.WriteIfUnchangedAsync(record, revision, put);
+        map.Session.Data.LineOrJson(
+            $"OK\t{written.Number}",
+            new MapChangeOutput(written.Number, state.Indexes.Select(index => index.Stored.Name).Distinct())
+        );
+        if (removed.Length > 0)
+        {
+            map.Session.Note($"The record no longer has: {string.Join(", ", removed)}.");
+        }
+
+        NotePending(map, state, "the record");
+    }
+
+    private static byte[] BytesOf(byte[] input)
+    {
+        try
+        {
+            return Convert.FromBase64String(Encoding.UTF8.GetString(input.AsSpan("base64:".Length)));
+        }
+        catch (FormatException)
+        {
+            throw Refusal("the text after base64: is not base64", "encode the bytes with the program base64");
+        }
+    }
+
+    /// <summary>Checks new JSON as far as that is possible without the application's type.</summary>
+    /// <returns>The bytes to store, and the properties that only the old value has.</returns>
+    private static (byte[] Value, string[] Removed) JsonOf(byte[] input, ReadOnlyMemory<byte> old)
+    {
+        if (RecordJson.Readable(old.Span) is null)
+        {
+            throw Refusal(
+                "the stored value is no JSON, so the application probably could not read JSON there",
+                "give the new bytes as base64:BYTES, as loom map get shows the old ones"
+            );
+        }
+
+        JsonElement before = JsonElement.Parse(old.Span, new() { MaxDepth = RecordJson.MaxDepth });
+        JsonElement after = Parse(input);
+        if (KindOf(before) != KindOf(after))
+        {
+            throw Refusal(
+                $"the stored value is a JSON {KindOf(before)}, and the new one is a JSON {KindOf(after)}",
+                "give the whole record, as loom map get --value-only shows it"
+            );
+        }
+
+        return (Encoding.UTF8.GetBytes(RecordJson.Readable(input)!), [.. NamesOf(before).Except(NamesOf(after))]);
+    }
+
+    private static JsonElement Parse(byte[] input)
+    {
+        try
+        {
+            return Utf8.IsValid(input)
+                ? JsonElement.Parse(input, new() { MaxDepth = RecordJson.MaxDepth, AllowDuplicateProperties = false })
+                : throw new JsonException("It is not UTF-8");
+        }
+        catch (JsonException broken)
+        {
+            throw Refusal(
+                $"the value is no valid JSON ({broken.Message.TrimEnd('.')})",
+                "put single quotes around JSON in a shell, or pass it on standard input"
+            );
+        }
+    }
+
+    private static string KindOf(JsonElement value) =>
+        value.ValueKind is JsonValueKind.True or JsonValueKind.False
+            ? "boolean"
+            : value.ValueKind.ToString().ToLowerInvariant();
+
+    private static IEnumerable<string> NamesOf(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Object ? value.EnumerateObject().Select(property => property.Name) : [];
+
+    private static CommandException Refusal(string problem, string fix) =>
+        CommandException.Usage(problem + "; nothing was changed", fix);
+}

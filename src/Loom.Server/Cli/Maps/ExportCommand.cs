@@ -1,0 +1,46 @@
+using System.CommandLine;
+using Loom.AspNetCore.Records;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Maps;
+
+/// <summary><c>loom map export</c>. <see cref="ExportFile"/> describes the format, and reads it.</summary>
+internal static class ExportCommand
+{
+    public static Command Create(CommandLineOptions common) =>
+        MapCommands.OnMap(
+            common,
+            new("export", "Print all records of a map at one revision, as JSON lines for loom map import"),
+            async (_, map) =>
+            {
+                MapState state = await map.RequireStateAsync();
+                return await map.Session.Client.ReadAsync(store => WriteAsync(map, store, state));
+            }
+        );
+
+    private static async Task<int> WriteAsync(MapSession map, ILoomStore store, MapState state)
+    {
+        CommandSession session = map.Session;
+        RecordPrinter printer = new(map, store);
+        long count = 0;
+        session.Data.Json(new ExportStartOutput(map.Name, state.Revision.Number));
+        await foreach (KeyValue record in map.ScanAsync(store, map.Keys.Records, state.Revision))
+        {
+            if (session.Context.IsOutputClosed())
+            {
+                return ExitCode.Failure;
+            }
+
+            session.Data.Json(await printer.DescribeAsync(record));
+            count++;
+            if (!session.Context.IsTerminal)
+            {
+                session.Progress.Show("Exporting", (double)count / state.Records);
+            }
+        }
+
+        session.Data.Json(new ExportEndOutput(count));
+        session.Note($"Exported {count} records of {map.Name} at revision {state.Revision.Number}.");
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,158 @@
+using System.CommandLine;
+using System.Text;
+using Loom.AspNetCore.Records;
+using Loom.Server.Errors;
+using Loom.Store.Model;
+using Loom.Store.Records;
+
+namespace Loom.Server.Cli.Maps;
+
+/// <summary>
+/// <c>loom map find</c>. The entries of a pending record may be outdated, and only the application can compute new
+/// ones. So such a record is never listed as a match, and the command says that its list may be incomplete.
+/// </summary>
+internal static class FindCommand
+{
+    /// <summary>So many records are fetched with one call.</summary>
+    private const int BatchRecords = 32;
+
+    public static Command Create(CommandLineOptions common)
+    {
+        Command command = new(
+            "find",
+            "List the records that have a value in an index; exit code 3 when none has, 8 when some are not indexed yet"
+        );
+        Argument<string> name = command.Argument<string>("index", "the index's name");
+        Argument<string> value = command.Argument<string>(
+            "value",
+            "the indexed value; for a tuple, its first parts or all"
+        );
+        Option<long?> limit = command.LimitOption();
+        return MapCommands.OnMap(common, command, async (parsed, map) =>
+        {
+            long? max = OptionValues.Positive(parsed, limit);
+            MapState state = await map.RequireStateAsync();
+            IndexStatus index = map.RequireIndex(state, parsed.GetRequiredValue(name));
+            IndexDefinition definition = RequireBuilt(map, index.Stored);
+            KeyRange entries = map.Keys.Entries(
+                index.Stored.Id,
+                StoredValue(definition, parsed.GetRequiredValue(value))
+            );
+            long count = await map.Session.Client.ReadAsync(store =>
+                new RecordPrinter(map, store).PrintAsync(
+                    MatchesAsync(map, store, index.Stored.Id, entries, state.Revision),
+                    max,
+                    new RecordListOutput(state.Revision.Number, More: false, index.Pending.TotalCount)
+                )
+            );
+            if (index.Pending.TotalCount > 0)
+            {
+                throw Incomplete(map, state, index);
+            }
+
+            if (count == 0)
+            {
+                map.Session.Note(
+                    $"No record has this value. The index holds what the application computes: {definition}"
+                );
+            }
+
+            return count == 0 ? ExitCode.NotFound : ExitCode.Ok;
+        });
+    }
+
+    private static IndexDefinition RequireBuilt(MapSession map, StoredIndex index) =>
+        index is { IsBuilt: true, Definition: { } definition }
+            ? definition
+            : throw new CommandException(
+                ExitCode.Failure,
+                $"the index {index.Name} is not built, so it may lack any record, and only the application can build it",
+                $"start the application, or search all values with grep in the output of: loom map records {map.Name}",
+                LoomError.NameOf(LoomErrorCode.IndexNotBuilt)
+            );
+
+    private static CommandException Incomplete(MapSession map, MapState state, IndexStatus index) =>
+        new(
+            ExitCode.Warning,
+            $"the result may be incomplete. The application has not indexed these records yet, so they were not searched: {IndexCommands.PendingText(state, index)}",
+            $"read them with loom map get {map.Name} KEY, or search again when the application has indexed them"
+        );
+
+    private static async IAsyncEnumerable<KeyValue> MatchesAsync(
+        MapSession map,
+        ILoomStore store,
+        string index,
+        KeyRange entries,
+        Revision revision
+    )
+    {
+        Reader reader = new(store);
+        await foreach (KeyValue[] batch in map.ScanAsync(store, entries, revision).Chunk(BatchRecords))
+        {
+            KeyValue?[] marks = await reader.GetManyAsync(
+                batch.Select(entry => map.Keys.Pending(index, entry.Value.Span)),
+                revision,
+                map.Token
+            );
+            KeyValue?[] records = await reader.GetManyAsync(
+                batch.Where((_, i) => marks[i] is null).Select(entry => map.Keys.Record(entry.Value.Span)),
+                revision,
+                map.Token
+            );
+            foreach (KeyValue? record in records)
+            {
+                yield return record
+                    ?? throw CommandException.Failure(
+                        $"the index {index} has an entry whose record does not exist",
+                        $"let the application build it anew, after: loom map drop-index {map.Name} {index}"
+                    );
+            }
+        }
+    }
+
+    /// <summary>The definition names the type of each part, so a written value has only one reading here.</summary>
+    private static byte[] StoredValue(IndexDefinition index, string text)
+    {
+        string[] forms = index.Type.Split(", ");
+        if (forms is [string form])
+        {
+            return StoredPart(index, form, text);
+        }
+
+        List<KeyWord> words;
+        try
+        {
+            words = KeyWords.Split(text);
+        }
+        catch (FormatException broken)
+        {
+            throw CommandException.Usage(
+                $"in the value {text}, {broken.Message}",
+                "write a tuple like this: '\"Doe, Ann\",42'"
+            );
+        }
+
+        return words.Count > forms.Length
+            ? throw CommandException.Usage(
+                $"the value has {words.Count} parts, and the index {index.Name} has {forms.Length} ({index.Type})",
+                "put a part with a comma into double quotes: '\"Doe, Ann\",42'"
+            )
+            : KeyWords.Join(
+                words.Select(
+                    (word, i) =>
+                        word is { IsQuoted: false, Text: "null" }
+                            ? Encoding.UTF8.GetBytes(KeyPart.Null)
+                            : StoredPart(index, forms[i], word.Text)
+                )
+            );
+    }
+
+    private static byte[] StoredPart(IndexDefinition index, string form, string text) =>
+        Encoding.UTF8.GetBytes(
+            KeyPartText.Parse(form, text)
+                ?? throw CommandException.Usage(
+                    $"'{text}' is no {form}, which the index {index.Name} has there",
+                    $"write it like this: {KeyPartText.Example(form)}"
+                )
+        );
+}

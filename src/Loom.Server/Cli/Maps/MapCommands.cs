@@ -1,0 +1,49 @@
+using System.CommandLine;
+using System.Text;
+using Loom.AspNetCore.Records;
+
+namespace Loom.Server.Cli.Maps;
+
+/// <summary><c>loom map</c>: the records of applications, for an operator who has none of their types.</summary>
+internal static class MapCommands
+{
+    public static Command Create(CommandLineOptions common) =>
+        new("map", "Look at the records of applications, correct one, or export and import them")
+        {
+            IndexCommands.List(common),
+            RecordCommands.List(common),
+            RecordCommands.Get(common),
+            FindCommand.Create(common),
+            CorrectCommand.Create(common),
+            RecordCommands.Delete(common),
+            ExportCommand.Create(common),
+            RecordImport.Create(common),
+            IndexCommands.Show(common),
+            IndexCommands.Drop(common),
+        };
+
+    /// <summary>Gives a command the name of a map as its first argument, and an action on that map.</summary>
+    public static Command OnMap(
+        CommandLineOptions common,
+        Command command,
+        Func<ParseResult, MapSession, Task<int>> action
+    )
+    {
+        Argument<string> map = new("map") { Description = "the map's name" };
+        command.Arguments.Insert(0, map);
+        return common.SetAction(command, (parsed, session) =>
+        {
+            string name = parsed.GetRequiredValue(map);
+            return MapSearch.IsName(Encoding.UTF8.GetBytes(name))
+                ? action(parsed, new MapSession(session, name))
+                : throw CommandException.Usage($"'{name}' is not a map's name", "loom map list shows the maps");
+        });
+    }
+
+    public static Argument<string> KeyArgument(this Command command) =>
+        command.Argument<string>("key", "the record's key, such as 42, or acme,42 for a tuple");
+
+    /// <summary>Puts a key with double quotes into single ones, so that a shell passes it on as it is.</summary>
+    public static string ForShell(string key) =>
+        key.Contains('"', StringComparison.Ordinal) ? $"'{key.Replace("'", @"'\''", StringComparison.Ordinal)}'" : key;
+}

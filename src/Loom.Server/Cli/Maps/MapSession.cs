@@ -1,0 +1,107 @@
+using Loom.AspNetCore.Records;
+using Loom.Server.Errors;
+using Loom.Store.Model;
+using Loom.Store.Records;
+
+namespace Loom.Server.Cli.Maps;
+
+/// <summary>One run of a command on one map, with the reads that these commands share.</summary>
+internal sealed class MapSession(CommandSession session, string name)
+{
+    private const int FirstStepKeys = 256;
+
+    public CommandSession Session => session;
+
+    public string Name => name;
+
+    public MapKeys Keys { get; } = new(name);
+
+    public CancellationToken Token => session.CancellationToken;
+
+    public Task<MapState> ReadStateAsync() =>
+        session.Client.ReadAsync(store => MapState.ReadAsync(store, Keys, ReadConsistency.Linearizable, Token));
+
+    /// <summary>As <see cref="ReadStateAsync"/>, but a mistyped name must not look like an empty map.</summary>
+    public async Task<MapState> RequireStateAsync() =>
+        await ReadStateAsync() is var state and not { Records: 0, Indexes: [] }
+            ? state
+            : throw new CommandException(
+                ExitCode.NotFound,
+                $"the map {name} has no records and no indexes",
+                "loom map list shows the maps"
+            );
+
+    /// <summary>Reads the one record that a written key can mean.</summary>
+    /// <exception cref="CommandException">There is none, or there are several.</exception>
+    public async Task<KeyValue> RequireRecordAsync(string key)
+    {
+        RangeQuery[] queries =
+        [
+            .. RecordKeyText.Readings(key).Select(id => new RangeQuery(KeyRange.Single(Keys.Record(id)))),
+        ];
+        RangeResult[] read = await session.Client.ReadAsync(store =>
+            RangeBatch.ReadAsync(store, queries, ReadConsistency.Linearizable, Token).AsTask()
+        );
+        KeyValue[] found = [.. read.SelectMany(one => one.KeyValues)];
+        return found switch
+        {
+            [KeyValue only] => only,
+            [] => throw new CommandException(
+                ExitCode.NotFound,
+                $"the map {name} has no record {key}",
+                $"loom map records {name} shows the keys; put single quotes around a key that has double ones"
+            ),
+            _ => throw CommandException.Usage(
+                $"the key {key} can mean {found.Length} records of the map {name}, and nothing was changed",
+                $"write {string.Join(" or ", found.Select(ExactKeyOf))}"
+            ),
+        };
+    }
+
+    /// <summary>Finds an index by its name. While a deployment changes an index, two have one name, and the id decides.</summary>
+    public IndexStatus RequireIndex(MapState state, string index)
+    {
+        IndexStatus[] found = [.. state.Indexes.Where(one => one.Stored.Name == index || one.Stored.Id == index)];
+        return found switch
+        {
+            [IndexStatus only] => only,
+            [] => throw new CommandException(
+                ExitCode.NotFound,
+                $"the map {name} has no index {index}",
+                $"loom map indexes {name} shows its indexes"
+            ),
+            _ => throw CommandException.Usage(
+                $"the map {name} has {found.Length} indexes named {index}, from different versions of the application",
+                $"write {string.Join(" or ", found.Select(one => $"{one.Stored.Id} ({one.Stored.Definition})"))}"
+            ),
+        };
+    }
+
+    /// <summary>Reads a range of any size at one revision, in steps of bounded memory.</summary>
+    public IAsyncEnumerable<KeyValue> ScanAsync(ILoomStore store, KeyRange range, Revision revision) =>
+        Scan.PairsAsync(new Reader(store), new RangeQuery(range) { Revision = revision, Limit = FirstStepKeys }, Token);
+
+    public string KeyOf(ReadOnlyMemory<byte> record) => RecordKeyText.Show(Keys.IdOf(record).Span);
+
+    /// <summary>Applies a write only if the record still has the revision that the operator has read.</summary>
+    /// <returns>The revision of the write.</returns>
+    public async Task<Revision> WriteIfUnchangedAsync(KeyValue record, long revision, Operation write)
+    {
+        Transaction transaction = new([Conditions.ModRevision(record.Key) == revision], [write], []);
+        TransactionResult result = await session.Client.WriteAsync(store =>
+            store.TransactAsync(transaction, null, Token)
+        );
+        string key = KeyOf(record.Key);
+        return result.Succeeded ? result.Revision : throw Changed(key, revision);
+    }
+
+    public CommandException Changed(string key, long revision) =>
+        new(
+            ExitCode.CompareFailed,
+            $"the record {key} does not have revision {revision} now, and nothing was changed",
+            $"read it again, and start from what it holds now: loom map get {name} {MapCommands.ForShell(key)}"
+        );
+
+    private string ExactKeyOf(KeyValue record) =>
+        MapCommands.ForShell(RecordKeyText.ShowQuoted(Keys.IdOf(record.Key).Span));
+}

@@ -1,0 +1,230 @@
+using System.CommandLine;
+using Loom.AspNetCore.Records;
+using Loom.Server.Errors;
+using Loom.Store.Model;
+using Loom.Store.Records;
+
+namespace Loom.Server.Cli.Maps;
+
+/// <summary>
+/// <c>loom map import</c>. It compares each record with the stored one and writes only what differs, under the condition
+/// that the stored one has not changed. So running it again continues an import that was cut off.
+/// </summary>
+internal sealed class RecordImport(MapSession map, bool overwrites)
+{
+    // The records of a batch are read with one call, and written at the same time.
+    private const int BatchRecords = 100;
+    private const int BatchBytes = 4 << 20;
+    private const int MaxNamedKeys = 20;
+
+    private readonly Dictionary<Outcome, long> counts = Enum.GetValues<Outcome>().ToDictionary(one => one, _ => 0L);
+    private readonly List<string> keptKeys = [];
+
+    private enum Outcome
+    {
+        Written,
+        Unchanged,
+        Expired,
+
+        /// <summary>The map has another value under this key, which stays.</summary>
+        Kept,
+    }
+
+    public static Command Create(CommandLineOptions common)
+    {
+        Command command = new(
+            "import",
+            "Write the records of an export into a map; exit code 4 when it has kept existing records that differ"
+        );
+        Argument<string> file = command.Argument<string>(
+            "file",
+            "what loom map export has printed, or some of its records"
+        );
+        Option<bool> overwrite = command.Flag("--overwrite", "replace existing records that differ");
+        return MapCommands.OnMap(common, command, (parsed, map) =>
+            LocalFiles.RunAsync(() =>
+                new RecordImport(map, parsed.GetValue(overwrite)).RunAsync(parsed.GetRequiredValue(file))
+            )
+        );
+    }
+
+    /// <summary>Returns how many records the file has, and whether one has a version above 1. It writes nothing.</summary>
+    private static (long Total, bool HasVersions) Check(FileStream file, string path)
+    {
+        if (!file.CanSeek)
+        {
+            throw CommandException.Usage(
+                $"{path} is a pipe, and an import checks the whole export before it writes",
+                "save the export in a file"
+            );
+        }
+
+        try
+        {
+            return ExportFile
+                .Read(file, path)
+                .Aggregate((Total: 0L, HasVersions: false), (seen, record) =>
+                    (seen.Total + 1, seen.HasVersions || record.Version > 1)
+                );
+        }
+        catch (CommandException broken)
+        {
+            throw CommandException.Failure($"{broken.Message}. Nothing was imported", broken.Fix);
+        }
+    }
+
+    /// <summary>No batch has a key twice, because its writes have no order.</summary>
+    private static IEnumerable<List<ExportedRecord>> Batches(IEnumerable<ExportedRecord> records)
+    {
+        List<ExportedRecord> batch = [];
+        long bytes = 0;
+        foreach (ExportedRecord record in records)
+        {
+            if (
+                batch.Count == BatchRecords
+                || bytes >= BatchBytes
+                || batch.Exists(other => other.Id.AsSpan().SequenceEqual(record.Id))
+            )
+            {
+                yield return batch;
+                batch = [];
+                bytes = 0;
+            }
+
+            batch.Add(record);
+            bytes += record.Value.Length;
+        }
+
+        yield return batch;
+    }
+
+    private async Task<int> RunAsync(string path)
+    {
+        await using FileStream file = File.OpenRead(path);
+        (long total, bool hasVersions) = Check(file, path);
+        MapState state = await map.ReadStateAsync();
+        try
+        {
+            if (hasVersions)
+            {
+                await MarkVersionsAsync();
+            }
+
+            foreach (List<ExportedRecord> batch in Batches(ExportFile.Read(file, path)))
+            {
+                await ImportAsync(batch);
+                map.Session.Progress.Show("Importing", (double)counts.Values.Sum() / Math.Max(1, total));
+            }
+        }
+        catch (CommandException failure)
+        {
+            throw new CommandException(
+                failure.ExitCode,
+                $"the import has stopped after {counts.Values.Sum()} of {total} records, and some of the next ones may be written too: {failure.Message}",
+                $"{(failure.Fix is null ? "" : failure.Fix.TrimEnd('.') + "; ")}to continue, run the same command again",
+                failure.Code
+            );
+        }
+
+        return Report(state);
+    }
+
+    /// <summary>Without this key, an application that knows only version 1 would overwrite newer records unread.</summary>
+    private Task<TransactionResult> MarkVersionsAsync() =>
+        map.Session.Client.WriteAsync(store =>
+            store.TransactAsync(
+                new Transaction(
+                    [Conditions.Missing(map.Keys.Version)],
+                    [new PutOperation(map.Keys.Version, default)],
+                    []
+                ),
+                null,
+                map.Token
+            )
+        );
+
+    private async Task ImportAsync(List<ExportedRecord> batch)
+    {
+        RangeQuery[] queries = [.. batch.Select(record => new RangeQuery(KeyRange.Single(map.Keys.Record(record.Id))))];
+        RangeResult[] stored = await map.Session.Client.ReadAsync(store =>
+            RangeBatch.ReadAsync(store, queries, ReadConsistency.Linearizable, map.Token).AsTask()
+        );
+        Outcome[] outcomes = await map.Session.Client.WriteAsync(store =>
+            Task.WhenAll(batch.Select((record, i) => ImportAsync(store, record, stored[i].KeyValues.SingleOrDefault())))
+        );
+        foreach ((ExportedRecord record, Outcome outcome) in batch.Zip(outcomes))
+        {
+            counts[outcome]++;
+            if (outcome == Outcome.Kept && keptKeys.Count < MaxNamedKeys)
+            {
+                keptKeys.Add(RecordKeyText.Show(record.Id));
+            }
+        }
+    }
+
+    private async Task<Outcome> ImportAsync(ILoomStore store, ExportedRecord record, KeyValue? stored)
+    {
+        byte[] value = RecordVersion.Add(record.Version, record.Value);
+        TimeSpan? left = record.ExpiresAt - DateTimeOffset.UtcNow;
+        if (left <= TimeSpan.Zero)
+        {
+            return Outcome.Expired;
+        }
+
+        if (stored is not null)
+        {
+            bool expires = stored.Lease != LeaseId.None;
+            if (stored.Value.Span.SequenceEqual(value) && expires == left.HasValue)
+            {
+                return Outcome.Unchanged;
+            }
+
+            if (!overwrites)
+            {
+                return Outcome.Kept;
+            }
+        }
+
+        TransactionResult result = await (
+            left is { } timeToLive
+                ? SharedLeases.WriteAsync(store, map.Name, timeToLive, PutAsync, map.Token)
+                : PutAsync(LeaseId.None)
+        );
+        return result.Succeeded ? Outcome.Written : Outcome.Kept;
+
+        Task<TransactionResult> PutAsync(LeaseId lease)
+        {
+            byte[] key = map.Keys.Record(record.Id);
+            PutOperation put = new(key, value) { Lease = lease, IndexedValues = IndexedValues.Correction };
+            Compare isUnchanged = Conditions.ModRevision(key) == (stored?.ModRevision.Number ?? 0);
+            return store.TransactAsync(new Transaction([isUnchanged], [put], []), null, map.Token);
+        }
+    }
+
+    private int Report(MapState state)
+    {
+        RecordImportOutput done = new(
+            counts[Outcome.Written],
+            counts[Outcome.Unchanged],
+            counts[Outcome.Expired],
+            counts[Outcome.Kept]
+        );
+        map.Session.Progress.Clear();
+        map.Session.Data.LineOrJson(
+            $"{done.Written} written, {done.Unchanged} unchanged, {done.Expired} expired, {done.Kept} kept",
+            done
+        );
+        if (done.Written > 0)
+        {
+            CorrectCommand.NotePending(map, state, "the records");
+        }
+
+        return done.Kept == 0
+            ? ExitCode.Ok
+            : throw new CommandException(
+                ExitCode.CompareFailed,
+                $"the map has other values for {done.Kept} of the keys, and has kept them: {string.Join(' ', keptKeys)}{(done.Kept > keptKeys.Count ? " and more" : "")}",
+                "to replace them, run the command again with --overwrite"
+            );
+    }
+}

@@ -1,0 +1,247 @@
+using System.Text;
+using System.Text.Json;
+using Loom.AspNetCore.Records;
+using Loom.Jobs;
+using Loom.Store.Model;
+using Loom.TestNodes;
+using Loom.TestSupport;
+
+namespace Loom.Server.Tests.Cli;
+
+/// <summary>Goal: support can read and correct records, and no command is wrong in silence.</summary>
+[TestFixture]
+internal sealed class MapCommandTests : WithMaps
+{
+    [Test]
+    public async Task Records_have_the_keys_that_people_write_and_JSON_that_grep_finds()
+    {
+        await AddCustomersAsync();
+        Assert.That(
+            Encoding.UTF8.GetString(Node.Store.Get("customers/r/00000000000000000042")!.Value.Span),
+            Does.Contain("Zoë")
+        );
+        Assert.That(await OutputAsync("list"), Is.EqualTo("customers\t2\temail (built)\n"));
+        Assert.That(KeysOf(await OutputAsync("records", "customers")), Is.EqualTo(new[] { "7", "42" }));
+        Assert.That(
+            await OutputAsync("get", "customers", "42", "--value-only"),
+            Is.EqualTo("""{"Name":"Zoë","Email":"zoe@x","City":"Oslo"}""" + "\n")
+        );
+
+        JsonElement page = JsonElement.Parse(await OutputAsync("records", "customers", "--limit", "1", "-o", "json"));
+        Assert.That(page.GetProperty("more").GetBoolean(), Is.True);
+        Assert.That(
+            page.GetProperty("records")[0].GetProperty("value").GetProperty("Name").GetString(),
+            Is.EqualTo("Ann")
+        );
+        Assert.That((await MapAsync("get", "customers", "43")).Code, Is.EqualTo(3));
+        Assert.That((await MapAsync("records", "custmers")).Code, Is.EqualTo(3));
+        Assert.That((await MapAsync("records", "customers/r")).Code, Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task Each_printed_key_can_be_pasted_back()
+    {
+        LoomMap<(string, int), int> map = new(Node.Store, "shop/lines");
+        (string, int)[] keys = [("", 0), ("10115", -7), ("Doe, \"Ann\"", 1), ("a\0\tb", 2), ("acme", 42), ("acme2", 1)];
+        for (int i = 0; i < keys.Length; i++)
+        {
+            await map.PutAsync(keys[i], i);
+        }
+
+        string[] printed = KeysOf(await OutputAsync("records", "shop/lines"));
+        Assert.That(printed, Has.Length.EqualTo(keys.Length));
+        for (int i = 0; i < printed.Length; i++)
+        {
+            Assert.That(await OutputAsync("get", "shop/lines", printed[i], "--value-only"), Is.EqualTo($"{i}\n"));
+        }
+
+        Assert.That(await OutputAsync("get", "shop/lines", "10115, -7", "--value-only"), Is.EqualTo("1\n"));
+        Assert.That(KeysOf(await OutputAsync("records", "shop/lines", "acme")), Is.EqualTo(new[] { "acme,42" }));
+    }
+
+    [Test]
+    public async Task A_string_of_digits_needs_no_quotes_unless_it_can_mean_two_records()
+    {
+        LoomMap<string, int> map = new(Node.Store, "codes");
+        await map.PutAsync("42", 1);
+        await map.PutAsync("Doe, Ann", 2);
+        Assert.That(await OutputAsync("get", "codes", "42", "--value-only"), Is.EqualTo("1\n"));
+        Assert.That(await OutputAsync("get", "codes", "Doe, Ann", "--value-only"), Is.EqualTo("2\n"));
+
+        await map.PutAsync("00000000000000000042", 3);
+        CommandRun refused = await MapAsync("del", "codes", "42");
+        Assert.That((refused.Code, await map.CountAsync()), Is.EqualTo((2, 3L)));
+        Assert.That(refused.Error, Does.Contain("'\"00000000000000000042\"' or '\"42\"'"));
+        await OutputAsync("del", "codes", "\"42\"");
+        Assert.That((map.Get("42"), map.Get("00000000000000000042")), Is.EqualTo((0, 3)));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task Maps_are_found_behind_many_other_keys_and_inside_each_other()
+    {
+        await new JobQueue(Node.Store, "mail").EnqueueAsync("", new() { Id = "a/r/b", Kind = "Send" });
+        LoomMap<int, int> outer = new(Node.Store, "shop");
+        for (int i = 0; i <= MapSearch.PageKeys; i++)
+        {
+            await Task.WhenAll(PutAsync($"plain/{i}", ""), outer.PutAsync(i, i));
+        }
+
+        await new LoomMap<string, int>(Node.Store, "shop/stock").PutAsync("x/r/y", 1);
+        Assert.That(await OutputAsync("list"), Is.EqualTo("shop\t1001\t\nshop/stock\t1\t\n"));
+        Assert.That(KeysOf(await OutputAsync("list", "shop/s")), Is.EqualTo(new[] { "shop/stock" }));
+        Assert.That((await MapSearch.FindAsync(Node.Store, KeyRange.All, maxReads: 1, default)).IsComplete, Is.False);
+    }
+
+    [Test]
+    public async Task Find_takes_a_value_of_each_type_as_people_write_it()
+    {
+        DateTime noon = new(2026, 1, 31, 12, 0, 0, DateTimeKind.Utc);
+        LoomMap<int, int> map = new(Node.Store, "m");
+        map.AddIndex("text", n => $"{n}, x");
+        map.AddIndex("first", n => ($"{n}", -n, 0.5m * n, 0.1 * n, 0.1f * n, (Guid?)null));
+        map.AddIndex("times", n =>
+            (noon.AddDays(n - 1), new DateOnly(2026, 1, n), TimeSpan.FromHours(n), new TimeOnly(n, 5), n == 1)
+        );
+        await map.PutAsync(1, 1);
+        await map.PutAsync(10, 10);
+
+        string[][] searches =
+        [
+            ["text", "1, x"],
+            ["first", "1"],
+            ["first", "1,-1,0.50,0.1,0.1,null"],
+            ["times", "2026-01-31T13:00:00+01:00,2026-01-01,01:00:00,01:05,true"],
+        ];
+        foreach (string[] search in searches)
+        {
+            Assert.That(KeysOf(await OutputAsync(["find", "m", .. search])), Is.EqualTo(new[] { "1" }), search[1]);
+        }
+
+        Assert.That((await MapAsync("find", "m", "text", "1")).Code, Is.EqualTo(3));
+        Assert.That((await MapAsync("find", "m", "times", "01/02/2026")).Code, Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task After_a_correction_find_names_the_record_apart_and_the_application_finds_it()
+    {
+        (LoomMap<long, Customer> map, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
+        CommandRun corrected = await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"zoe@y"}""");
+        Assert.That(corrected.Code, Is.Zero, corrected.Error);
+        Assert.That(
+            corrected.Error,
+            Does.Contain("will index the record afterwards (email)").And.Contain("no longer has: City")
+        );
+        Assert.That(await OutputAsync("list"), Does.Contain("email (1 pending)"));
+
+        foreach (
+            (string email, string[] found) in new (string, string[])[]
+            {
+                ("zoe@x", []),
+                ("zoe@y", []),
+                ("ann@x", ["7"]),
+            }
+        )
+        {
+            CommandRun search = await MapAsync("find", "customers", "email", email, "--quiet");
+            Assert.That(KeysOf(search.Output), Is.EqualTo(found));
+            Assert.That(search, Has.Property("Code").EqualTo(8).And.Property("Error").Contains("not searched: 42"));
+        }
+
+        Assert.That((await byEmail.EqualTo("zoe@y").FirstOrDefaultAsync())?.Key, Is.EqualTo(42));
+        await map.UpdateAsync(42, old => old! with { City = "Bergen" });
+        Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "zoe@y")), Is.EqualTo(new[] { "42" }));
+    }
+
+    [Test]
+    public async Task Find_refuses_an_index_that_is_not_built_and_the_index_can_be_dropped()
+    {
+        await AddCustomersAsync();
+        IndexDefinition changed = new("email", "string", IsUnique: false, "_.Email.ToLower()");
+        await Node.Store.PutAsync(new PutOperation(new MapKeys("customers").Definition(changed.Id), changed.Write()));
+
+        Assert.That((await MapAsync("find", "customers", "email", "ann@x")).Error, Does.Contain(changed.Id));
+        CommandRun refused = await MapAsync("find", "customers", changed.Id, "ann@x");
+        Assert.That(refused, Has.Property("Code").EqualTo(1).And.Property("Error").Contains("is not built"));
+
+        await OutputAsync("drop-index", "customers", changed.Id);
+        Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "ann@x")), Is.EqualTo(new[] { "7" }));
+        await OutputAsync("drop-index", "customers", "email");
+        Assert.That(Node.Store.Range(KeyRange.Prefix("customers/")).TotalCount, Is.EqualTo(2));
+    }
+
+    [TestCase("""{"Name":"Zoë",""")]
+    [TestCase("""{"Name":"a","Name":"b"}""")]
+    [TestCase("null")]
+    [TestCase("\"zoe@y\"")]
+    [TestCase("base64:!")]
+    public async Task A_broken_value_is_refused(string value)
+    {
+        await AddCustomersAsync();
+        string before = await RevisionAsync("customers", "42");
+        Assert.That((await CorrectAsync("customers", "42", value)).Code, Is.EqualTo(2));
+        Assert.That(await RevisionAsync("customers", "42"), Is.EqualTo(before));
+    }
+
+    [Test]
+    public async Task A_change_of_the_application_is_not_overwritten_or_deleted()
+    {
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
+        string read = await RevisionAsync("customers", "42");
+        await map.UpdateAsync(42, old => old! with { City = "Bergen" });
+
+        Assert.That((await MapAsync("put", "customers", "42", "{}")).Code, Is.EqualTo(2));
+        Assert.That((await MapAsync("put", "customers", "42", "{}", "--if-revision", read)).Code, Is.EqualTo(4));
+        Assert.That((await MapAsync("del", "customers", "42", "--if-revision", read)).Code, Is.EqualTo(4));
+        Assert.That(map.Get(42)!.City, Is.EqualTo("Bergen"));
+
+        await OutputAsync("del", "customers", "42");
+        await map.PutAsync(43, new("Other", "zoe@x"));
+    }
+
+    [Test]
+    public async Task A_correction_keeps_the_time_to_live_and_the_version()
+    {
+        LoomMap<int, Customer> map = new(Node.Store, "sessions");
+        map.SetVersion(3, (_, _) => throw new InvalidDataException("The record has lost its version."));
+        await map.PutAsync(1, new("Ann", "ann@x"), TimeSpan.FromHours(1));
+        LeaseId lease = Stored().Lease;
+
+        Assert.That((await CorrectAsync("sessions", "1", """{"Name":"Bo","Email":"bo@x"}""")).Code, Is.Zero);
+        Assert.That(map.Get(1)!.Name, Is.EqualTo("Bo"));
+        Assert.That(Stored().Lease, Is.EqualTo(lease).And.Not.EqualTo(LeaseId.None));
+        Assert.That(await OutputAsync("get", "sessions", "1"), Does.Contain("version\t3\nexpires\t"));
+
+        KeyValue Stored() => Node.Store.Get("sessions/r/00000000000000000001")!;
+    }
+
+    [Test]
+    public async Task A_value_that_is_no_JSON_is_corrected_only_as_bytes()
+    {
+        LoomMap<int, byte[]> map = new(Node.Store, "blobs");
+        await map.PutAsync(1, [0xFF]);
+        Assert.That(await OutputAsync("get", "blobs", "1", "--value-only"), Is.EqualTo("base64:/w==\n"));
+        Assert.That((await CorrectAsync("blobs", "1", "{}")).Error, Does.Contain("base64:BYTES"));
+        Assert.That((await CorrectAsync("blobs", "1", "base64:/gA=")).Code, Is.Zero);
+        Assert.That(map.Get(1), Is.EqualTo(new byte[] { 0xFE, 0 }));
+    }
+
+    [Test]
+    public async Task A_plain_put_is_refused_and_its_advice_works()
+    {
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
+        const string Json = """{"Name":"Zoe","Email":"zoe@x"}""";
+        CommandRun refused = await LoomAsync($"put customers/r/00000000000000000042 {Json}");
+        Assert.That(refused.Code, Is.EqualTo(1));
+
+        await Advice.FollowAsync(
+            refused.Error,
+            "loom map put customers KEY JSON --if-revision REVISION",
+            Node.Endpoint,
+            ("KEY", "42"),
+            ("JSON", Json),
+            ("REVISION", await RevisionAsync("customers", "42"))
+        );
+        Assert.That(map.Get(42)!.Name, Is.EqualTo("Zoe"));
+    }
+}
