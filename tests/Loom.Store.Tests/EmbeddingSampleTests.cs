@@ -50,10 +50,10 @@ internal sealed class EmbeddingSampleTests
 
         LoomMap<int, Item> items = store.Map<int, Item>("items"); // like a table
         LoomIndex<string, int, Item> byName = items.AddIndex("name", item => item.Name, unique: true);
-        await items.PutAsync(1, new Item("pear", Count: 3));
+        await items.InsertAsync(1, new Item("pear", Count: 3));
         await items.UpdateAsync(1, item => item! with { Count = item.Count + 1 });
         LoomRecord<int, Item>? pear = await byName.EqualTo("pear").FirstOrDefaultAsync();
-        LoomPage<int, Item> page = await byName.StartsWith("p").Descending().ToPageAsync(limit: 20);
+        LoomPage<int, Item> page = await byName.All().Where(item => item.Count > 0).Descending().ToPageAsync(20);
         await store.CommitAsync(async t => t.Put(items, 2, (await t.GetAsync(items, 1))! with { Name = "plum" }));
 
         JobQueue mail = store.Jobs("mail"); // using Loom.Jobs;
@@ -277,4 +277,15 @@ internal sealed class EmbeddingSampleTests
     private sealed record Item(string Name, int Count);
 
     private sealed record Mail(string To);
+
+    // sample: declared
+    public sealed class Items : LoomMap<int, Item>
+    {
+        public Items(ILoomStore store)
+            : base(store, "items") => ByName = AddIndex("name", item => item.Name, unique: true);
+
+        public LoomIndex<string, int, Item> ByName { get; }
+    }
+
+    // end
 }

@@ -32,7 +32,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         activity = StoreTelemetry
             .Activities.StartActivity("loom.query")
             ?.SetTag("loom.map", selection.Map.Name)
-            .SetTag("loom.index", selection.Index?.Name);
+            .SetTag("loom.map_index", selection.Index?.Name);
     }
 
     public Revision Revision => view.First.Revision;

@@ -333,7 +333,7 @@ internal sealed class EverydayCallTests
             Is.EqualTo(("people", 2, 1))
         );
         Assert.That(
-            (query.GetTagItem("loom.map"), query.GetTagItem("loom.index"), query.GetTagItem("loom.records_read")),
+            (query.GetTagItem("loom.map"), query.GetTagItem("loom.map_index"), query.GetTagItem("loom.records_read")),
             Is.EqualTo(("people", "age", 4L))
         );
     }

@@ -25,15 +25,15 @@ internal sealed partial class RecordsSampleTests
         await store.PutAsync("session/7", "ann", TimeSpan.FromMinutes(20), ct);
         // end
 
-        // sample: map
-        LoomMap<long, Order> orders = new(store, "orders");
-        LoomIndex<string, long, Order> byCustomer = orders.AddIndex("customer", order => order.Customer);
-        LoomIndex<string, long, Order> byInvoice = orders.AddIndex("invoice", order => order.Invoice, unique: true);
+        Orders orders = new(store);
 
-        Revision at = await orders.PutAsync(id, new Order("ann", 12.50m), ct);
+        // sample: map
+        Revision at = await orders.InsertAsync(id, new Order("ann", 12.50m), ct);
         await orders.UpdateAsync(id, old => old! with { Invoice = "2026-001" }, ct);
-        LoomRecord<long, Order>? billed = await byInvoice.EqualTo("2026-001").FirstOrDefaultAsync(ct);
+        LoomRecord<long, Order>? billed = await orders.ByInvoice.EqualTo("2026-001").FirstOrDefaultAsync(ct);
+        IReadOnlyDictionary<long, Order> some = await orders.GetManyAsync([id, 7, 8], ct);
         // end
+        Assert.That(some.Keys, Is.EqualTo(new[] { id }));
 
         // sample: commit
         JobQueue shipping = new(store, "shipping");
@@ -42,7 +42,7 @@ internal sealed partial class RecordsSampleTests
             async t =>
             {
                 Item? stock = await t.GetAsync<Item>("stock/apple");
-                long open = await t.Query(byCustomer.EqualTo("ann")).CountAsync(ct);
+                long open = await t.Query(orders.ByCustomer.EqualTo("ann")).CountAsync(ct);
                 if (stock is not { Count: >= 2 } || open >= 5)
                 {
                     throw new InvalidOperationException("The order cannot be taken.");
@@ -60,7 +60,7 @@ internal sealed partial class RecordsSampleTests
         LoomPage<long, Order> page = await orders.GreaterThanOrEqualTo(1).ToPageAsync(limit: 1, cursor: null, ct);
         LoomPage<long, Order> second = await orders.GreaterThanOrEqualTo(1).ToPageAsync(limit: 1, page.NextCursor, ct);
 
-        LoomQuery<long, Order> ofAnn = byCustomer.EqualTo("ann").AtRevision(await store.ReadBarrierAsync(ct));
+        LoomQuery<long, Order> ofAnn = orders.ByCustomer.EqualTo("ann").AtRevision(await store.ReadBarrierAsync(ct));
         long count = await ofAnn.CountAsync(ct); // all three at the same revision
         decimal sum = await ofAnn.SumAsync(order => order.Total, ct);
         decimal? largest = await ofAnn.MaxAsync(order => order.Total, ct);
@@ -155,6 +155,23 @@ internal sealed partial class RecordsSampleTests
     public sealed record Item(string Name, int Count);
 
     public sealed record Order(string Customer, decimal Total, string? Invoice = null);
+
+    // end
+
+    // sample: declare
+    public sealed class Orders : LoomMap<long, Order>
+    {
+        public Orders(ILoomStore store)
+            : base(store, "orders")
+        {
+            ByCustomer = AddIndex("customer", order => order.Customer);
+            ByInvoice = AddIndex("invoice", order => order.Invoice, unique: true);
+        }
+
+        public LoomIndex<string, long, Order> ByCustomer { get; }
+
+        public LoomIndex<string, long, Order> ByInvoice { get; }
+    }
 
     // end
 

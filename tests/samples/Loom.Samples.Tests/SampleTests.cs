@@ -21,7 +21,7 @@ public sealed class SampleTests
     {
         string command = $"dotnet run --project samples/{name}";
         Assert.That(File.ReadAllText(Path.Combine(Folder, "README.md")), Does.Contain($"`{command}`"));
-        if (name is "Shop" or "WebTier")
+        if (name is "WebTier")
         {
             Shell.Require("haproxy");
         }

@@ -1,0 +1,108 @@
+using Loom;
+
+namespace LoomSamples;
+
+internal sealed record Draft(string Title, string Body, string[] Tags);
+
+internal sealed record ArticleView(string Slug, string Title, string[] Tags, string Author, long Comments);
+
+internal sealed record ArticlePage(ArticleView[] Articles, string? Next);
+
+internal sealed class ArticleApi(ILoomStore store, UserApi accounts, Users users, Articles articles, Comments comments, Follows follows, Tags tags)
+{
+    private const int PageSize = 20;
+
+    /// <summary>The slug is unique, so a client can repeat this after any error, on any server.</summary>
+    public async Task<IResult> PublishAsync(Draft draft, string user)
+    {
+        string slug = draft.Title.ToLowerInvariant().Replace(' ', '-');
+        Article article = new(slug, draft.Title, draft.Body, [.. draft.Tags.Distinct()], await accounts.IdOfAsync(user), store.Time.GetUtcNow());
+        long id = await store.NextIdAsync("ids/article");
+        try
+        {
+            await store.CommitAsync(async t =>
+            {
+                t.Insert(articles, id, article);
+                await CountTagsAsync(t, article, +1);
+            });
+            return Results.Created();
+        }
+        catch (UniqueViolationException)
+        {
+            return Results.Conflict("An article has this title already.");
+        }
+    }
+
+    /// <summary>The article, its comments and the counts of its tags change together.</summary>
+    public Task<IResult> DeleteAsync(string slug, string user) =>
+        store.CommitAsync(async t =>
+        {
+            LoomRecord<long, Article> article = await FindAsync(slug);
+            if (article.Value.AuthorId != await accounts.IdOfAsync(user))
+            {
+                return Results.StatusCode(StatusCodes.Status403Forbidden);
+            }
+
+            t.Delete(articles, article.Key);
+            await t.Query(comments.WithLeadingParts(article.Key)).DeleteAsync();
+            await CountTagsAsync(t, article.Value, -1);
+            return Results.NoContent();
+        });
+
+    /// <summary>The transaction reads the article, so no comment outlives an article that is deleted at the same time.</summary>
+    public Task CommentAsync(string slug, Guid id, string body, string user) =>
+        store.CommitAsync(async t =>
+            t.Put(comments, ((await FindAsync(slug)).Key, id), new Comment(await accounts.IdOfAsync(user), body))
+        );
+
+    public async Task<List<Comment>> CommentsAsync(string slug) =>
+        await comments.WithLeadingParts((await FindAsync(slug)).Key).Select(record => record.Value).ToListAsync();
+
+    public async Task<ArticlePage> ListAsync(string? tag, string? author, string? cursor)
+    {
+        long? authorId = author is null ? null : await accounts.IdOfAsync(author);
+        LoomQuery<long, Article> query =
+            tag is not null ? articles.ByTag.WithLeadingParts(tag)
+            : authorId is not null ? articles.ByAuthor.WithLeadingParts(authorId)
+            : articles.ByDate.All();
+        return await NewestAsync(query.Where(article => authorId is null || article.AuthorId == authorId), cursor);
+    }
+
+    public async Task<ArticlePage> FeedAsync(string user, string? cursor)
+    {
+        HashSet<long> authors = await follows.WithLeadingParts(await accounts.IdOfAsync(user)).Select(record => record.Key.Author).ToHashSetAsync();
+        return await NewestAsync(articles.ByDate.All().Where(article => authors.Contains(article.AuthorId)), cursor);
+    }
+
+    public async Task<Dictionary<string, int>> TagsAsync() => await tags.All().ToDictionaryAsync(record => record.Key, record => record.Value);
+
+    private async Task<ArticlePage> NewestAsync(LoomQuery<long, Article> query, string? cursor)
+    {
+        LoomPage<long, Article> page = await query.Descending().ToPageAsync(PageSize, cursor);
+        IReadOnlyDictionary<long, User> authors = await users.GetManyAsync(page.Items.Select(record => record.Value.AuthorId));
+        ArticleView[] views = await Task.WhenAll(
+            page.Items.Select(async record => new ArticleView(
+                record.Value.Slug,
+                record.Value.Title,
+                record.Value.Tags,
+                authors[record.Value.AuthorId].Name,
+                await comments.WithLeadingParts(record.Key).CountAsync()
+            ))
+        );
+        return new ArticlePage(views, page.NextCursor);
+    }
+
+    private async Task<LoomRecord<long, Article>> FindAsync(string slug) =>
+        await articles.BySlug.EqualTo(slug).FirstOrDefaultAsync() ?? throw new KeyNotFoundException($"There is no article {slug}.");
+
+    private async Task CountTagsAsync(LoomTransaction t, Article article, int change)
+    {
+        foreach (string tag in article.Tags)
+        {
+            if (await t.UpdateAsync(tags, tag, count => count + change) == 0)
+            {
+                t.Delete(tags, tag);
+            }
+        }
+    }
+}
