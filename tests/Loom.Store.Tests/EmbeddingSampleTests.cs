@@ -274,7 +274,7 @@ internal sealed class EmbeddingSampleTests
 
     // end
 
-    private sealed record Item(string Name, int Count);
+    public sealed record Item(string Name, int Count);
 
     private sealed record Mail(string To);
 

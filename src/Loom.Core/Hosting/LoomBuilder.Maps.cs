@@ -17,7 +17,7 @@ public sealed partial class LoomBuilder
     /// </summary>
     /// <remarks>
     /// Servers of two versions may run side by side, and each has right results from its own indexes. An index that no
-    /// running server declares is dropped. A unique one stays until you call <c>RemoveIndex</c>.
+    /// running server declares is dropped after ten minutes. A unique one stays until you call <c>RemoveIndex</c>.
     /// </remarks>
     /// <typeparam name="TMap">
     /// Your class, which derives from <see cref="LoomMap{TKey, TValue}"/> and adds its indexes in its constructor. That

@@ -9,6 +9,12 @@ namespace Loom.Store.Records;
 /// </summary>
 internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
 {
+    /// <summary>
+    /// An index that this map does not mention may belong to another service, which is just being restarted. Its drop would
+    /// lose nothing, but that service would have to wait for a new build.
+    /// </summary>
+    private static readonly TimeSpan KeptUnused = TimeSpan.FromMinutes(10);
+
     private MapKeys Keys => map.Keys;
 
     /// <summary>The value of a process's key in <see cref="MapKeys.Processes"/>.</summary>
@@ -101,7 +107,8 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
         bool awaitsSuccessor = map.All.Any(own =>
             own.Name == other.Name && !Array.Exists(seen.Indexes, stored => stored.Id == own.Id && stored.IsBuilt)
         );
-        if (!isUsed && !awaitsSuccessor)
+        TimeSpan unused = map.UnusedFor(other, isUsed, store.Time.GetUtcNow());
+        if (!isUsed && !awaitsSuccessor && (map.Retires(other) || unused >= KeptUnused))
         {
             t.Delete(Keys.Definition(other.Id));
         }

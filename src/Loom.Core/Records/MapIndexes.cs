@@ -16,6 +16,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     private readonly Lock gate = new();
     private readonly List<IndexLayout> all = [];
     private readonly HashSet<string> removed = [];
+    private readonly Dictionary<string, (Revision Created, DateTimeOffset Since)> unused = [];
     private volatile bool isFixed;
     private long pendingSeen;
 
@@ -102,6 +103,26 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     /// <summary>Whether this map says that a stored index should go: it has removed that name, or has another index under it.</summary>
     public bool Retires(StoredIndex stored) =>
         removed.Contains(stored.Name) || All.Any(own => own.Name == stored.Name && own.Id != stored.Id);
+
+    /// <summary>Notes whether a process has a stored index, and returns how long this map has seen it without one.</summary>
+    public TimeSpan UnusedFor(StoredIndex index, bool isUsed, DateTimeOffset now)
+    {
+        lock (gate)
+        {
+            if (isUsed)
+            {
+                unused.Remove(index.Id);
+                return TimeSpan.Zero;
+            }
+
+            if (unused.GetValueOrDefault(index.Id).Created != index.Created)
+            {
+                unused[index.Id] = (index.Created, now);
+            }
+
+            return now - unused[index.Id].Since;
+        }
+    }
 
     /// <summary>What a put of a record with these values tells the store.</summary>
     public ReadOnlyMemory<byte> Carry(IndexValues[] values) =>

@@ -126,7 +126,12 @@ internal sealed class IndexModelTests
 
             Drawn<T> map = MapOf(last);
             LoomStore store = cluster["east"];
-            await map.All().CountAsync();
+            await CompareAsync(store, map);
+            await Wait.UntilAsync(async () =>
+            {
+                await cluster.AdvanceAsync(TimeSpan.FromMinutes(11));
+                return (await map.Layout.Indexes.ReadStoredAsync(new Reader(store), default)).Length == map.Indexes.Count;
+            }, "the indexes of the other versions are dropped");
             string[] Expected() =>
                 [
                     .. from record in store.Range(KeyRange.Prefix("m/r/")).KeyValues
