@@ -60,6 +60,7 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
             index.IsSuspect = false;
             isCompared = false;
             long indexed = await builder.BuildAsync(ct).ConfigureAwait(false);
+            await builder.NoteAsync(MapKeys.Problem, null, ct).ConfigureAwait(false);
             isCompared = true;
             mayHaveDuplicates = true;
             failedAt = null;
@@ -82,7 +83,7 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
             {
                 log?.LogError(
                     StoreEvents.IndexNotBuilt,
-                    "The index {Index} of the map {Map} cannot be built, so its queries fail. This is tried again: {Message}",
+                    "The index {Index} of the map {Map} cannot be built, or compared with its records. This is tried again: {Message}",
                     index.Name,
                     map.Name,
                     problem.Message
@@ -96,5 +97,6 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
             is LoomErrorCode.UnreadableRecord
                 or LoomErrorCode.OutdatedMap
                 or LoomErrorCode.IndexNotBuilt
-                or LoomErrorCode.RequestTooLarge;
+                or LoomErrorCode.RequestTooLarge
+                or LoomErrorCode.Corruption;
 }
