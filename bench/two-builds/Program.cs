@@ -58,6 +58,7 @@ while (Console.ReadLine() is { } kind)
 {
     long calls = 0;
     long allocatedBefore = GC.GetTotalAllocatedBytes(precise: true);
+    TimeSpan cpuBefore = Environment.CpuUsage.TotalTime;
     Stopwatch time = Stopwatch.StartNew();
     while (time.ElapsedMilliseconds < 100)
     {
@@ -65,8 +66,9 @@ while (Console.ReadLine() is { } kind)
     }
 
     double rate = calls / time.Elapsed.TotalSeconds;
+    double cpu = (Environment.CpuUsage.TotalTime - cpuBefore).TotalMicroseconds / calls;
     long allocated = GC.GetTotalAllocatedBytes(precise: true) - allocatedBefore;
-    Console.WriteLine(FormattableString.Invariant($"{rate} {(double)allocated / calls}"));
+    Console.WriteLine(FormattableString.Invariant($"{rate} {(double)allocated / calls} {cpu}"));
 }
 
 static async Task<int> TogetherAsync(Func<int, Task> caller)

@@ -37,7 +37,7 @@ def build(checkout, folder):
 
 
 def turn(side, kind):
-    """Returns the calls a second, and the bytes that the whole process has allocated for each."""
+    """Returns the calls a second, and the bytes and microseconds of CPU that the whole process has used for each."""
     print(kind, file=side.stdin, flush=True)
     return [float(number) for number in side.stdout.readline().split()]
 
@@ -66,13 +66,14 @@ def main():
         for _ in range(int(sys.argv[3]) if len(sys.argv) > 3 else 6):
             run_pair(programs, samples)
 
-    print("| call | calls a second, after | rate against before | quartiles | bytes before | bytes after |")
-    print("|---|---|---|---|---|---|")
+    print("| call | calls a second, after | rate against before | quartiles | bytes before | bytes after | CPU against before |")
+    print("|---|---|---|---|---|---|---|")
     for kind, pairs in samples.items():
         low, median, high = statistics.quantiles([after[0] / before[0] for before, after in pairs])
         rate = statistics.median(after[0] for _, after in pairs)
         before, after = (statistics.median(pair[i][1] for pair in pairs) for i in (0, 1))
-        print(f"| {kind} | {rate:,.0f} | {median:.2f} | {low:.2f} to {high:.2f} | {before:,.0f} | {after:,.0f} |")
+        cpu = statistics.median(after[2] / before[2] for before, after in pairs)
+        print(f"| {kind} | {rate:,.0f} | {median:.2f} | {low:.2f} to {high:.2f} | {before:,.0f} | {after:,.0f} | {cpu:.2f} |")
 
 
 main()
