@@ -94,7 +94,7 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken
     ) => Checked(store).WatchAsync(range, from: default, cancellationToken);
 
-    /// <inheritdoc cref="ILoomLeases.GrantAsync"/>
+    /// <inheritdoc cref="ILoomLeases.GrantAsync(TimeSpan, LeaseId, CancellationToken)"/>
     public static Task<LeaseGrant> GrantAsync(
         this ILoomLeases leases,
         TimeSpan timeToLive,

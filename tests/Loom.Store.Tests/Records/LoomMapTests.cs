@@ -169,7 +169,7 @@ internal sealed class LoomMapTests
     }
 
     [Test]
-    public async Task A_watch_gives_typed_changes_from_its_call_on_and_says_where_to_resume()
+    public async Task A_watch_gives_typed_changes_from_its_call_on()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(1));
@@ -188,9 +188,9 @@ internal sealed class LoomMapTests
         await using IAsyncEnumerator<LoomChange<int, string>> changes = watch.GetAsyncEnumerator();
         LoomChange<int, string>[] expected =
         [
-            new(WatchEventKind.Put, 1, large, null, put, put.Next),
-            new(WatchEventKind.Delete, 1, null, new(1, large, put), both, both),
-            new(WatchEventKind.Put, 2, "b", null, both, both.Next),
+            new(WatchEventKind.Put, 1, large, null, put),
+            new(WatchEventKind.Delete, 1, null, new(1, large, put), both),
+            new(WatchEventKind.Put, 2, "b", null, both),
         ];
         foreach (LoomChange<int, string> change in expected)
         {

@@ -195,7 +195,7 @@ internal sealed class SharedLeaseTests
     private static async Task RunOneJobAsync(LoomStore store, Func<JobContext, CancellationToken, Task> handler)
     {
         JobQueue queue = new(store, "q");
-        await queue.EnqueueAsync("", new JobOptions { MaxAttempts = 1 });
+        await queue.EnqueueAsync("", new JobOptions { Kind = "k", MaxAttempts = 1 });
         await using RunningWorker worker = new(queue, handler);
         JobQueueStatus status = await Wait.UntilAsync(() => queue.GetStatusAsync(), now => now.Done + now.Dead > 0);
         Assert.That(status.Done, Is.EqualTo(1));

@@ -205,11 +205,18 @@ internal sealed class SubscriptionTests : IAsyncDisposable
     public async Task A_plain_watch_gets_past_an_old_value_once_the_record_is_corrected()
     {
         Revision broken = await store.PutAsync(map.Layout.KeyOf(map.Layout.IdOf(7)), "{broken"u8.ToArray());
-        await Assert.ThatAsync(async () => await map.WatchAsync(broken).FirstAsync(), Shop.Refused(LoomErrorCode.UnreadableRecord));
+        await Assert.ThatAsync(FirstAsync, Shop.Refused(LoomErrorCode.UnreadableRecord));
 
         await map.PutAsync(7, 7);
 
-        Assert.That((await map.WatchAsync(broken).FirstAsync()).Value, Is.EqualTo(7));
+        Assert.That(await FirstAsync(), Is.EqualTo(7));
+
+        async Task<int> FirstAsync()
+        {
+            await using IAsyncEnumerator<LoomChange<int, int>> changes = map.WatchAsync(broken).GetAsyncEnumerator();
+            await changes.MoveNextAsync();
+            return changes.Current.Value;
+        }
     }
 
     [Test]
