@@ -46,6 +46,10 @@ internal static class StoreEvents
     public static readonly EventId RecordsRepaired = new(3038, nameof(RecordsRepaired));
     public static readonly EventId LeasesNearLimit = new(3039, nameof(LeasesNearLimit));
     public static readonly EventId CopyKept = new(3040, nameof(CopyKept));
+    public static readonly EventId IndexBuilt = new(3041, nameof(IndexBuilt));
+    public static readonly EventId IndexNotBuilt = new(3042, nameof(IndexNotBuilt));
+    public static readonly EventId IndexHasDuplicates = new(3043, nameof(IndexHasDuplicates));
+    public static readonly EventId IndexWorkFailed = new(3044, nameof(IndexWorkFailed));
     public static readonly EventId SubscriptionCopies = new(3045, nameof(SubscriptionCopies));
     public static readonly EventId SubscriptionSkips = new(3046, nameof(SubscriptionSkips));
     public static readonly EventId DirectoryAwaited = new(3050, nameof(DirectoryAwaited));

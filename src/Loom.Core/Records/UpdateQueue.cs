@@ -11,10 +11,8 @@ namespace Loom.Store.Records;
 [SuppressMessage("Design", "CA1001", Justification = "Its source of tokens has no timer, and so holds nothing.")]
 internal sealed class UpdateQueue
 {
-    // Of one transaction. One more update may bring 80 changes of indexes, and 128 operations are the default limit.
+    // Of one transaction.
     private const int MaxUpdates = 1000;
-    private const int MaxWrites = 46;
-    private const int MaxReads = 256;
 
     private static readonly PerUser<OpenQueues> OfUsers = new(static () => new OpenQueues());
 
@@ -30,6 +28,9 @@ internal sealed class UpdateQueue
 
     // So many of the next updates each get a transaction of their own.
     private int alone;
+
+    // It was the last of a run that a unique index has refused. Those before it commit without it, and then it is the first.
+    private WaitingUpdate? suspect;
 
     // Since the last commit ended, a run was given up because one of its callers had left.
     private bool wasLeft;
@@ -139,7 +140,7 @@ internal sealed class UpdateQueue
         lock (open.Gate)
         {
             waiting.RemoveAll(static one => one.HasEnded);
-            return taken = stop is null ? [] : [.. waiting.Take(alone > 0 ? 1 : MaxUpdates)];
+            return taken = stop is null ? [] : [.. waiting.TakeWhile((one, i) => i == 0 || one != suspect).Take(alone > 0 ? 1 : MaxUpdates)];
         }
     }
 
@@ -192,7 +193,8 @@ internal sealed class UpdateQueue
                 ExceptionDispatchInfo.Throw(outage);
             }
 
-            if (t.Reads.Writes.Count > MaxWrites || t.Reads.Set.Count > MaxReads || t.Reads.IsCompacted)
+            // The store checks only the value that it gets. So one that may be taken must be the last.
+            if (t.TakesUniqueValue || t.Reads.MustRepeat)
             {
                 break;
             }
@@ -215,9 +217,14 @@ internal sealed class UpdateQueue
         {
             run.ForEach(one => one.End(error));
         }
+        else if (refusal is LoomErrorCode.UniqueViolation or LoomErrorCode.IndexNotBuilt && run.Count > 1)
+        {
+            suspect = run[^1];
+            return;
+        }
         else if (refusal is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations && run.Count > 1)
         {
-            // It may be the fault of one of them, or of their number.
+            // It may be the fault of one of them.
             alone = run.Count + 1;
             return;
         }
