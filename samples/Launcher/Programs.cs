@@ -20,7 +20,11 @@ public static class Programs
     public static string Postgres() =>
         (Environment.GetEnvironmentVariable("PATH") ?? "")
             .Split(Path.PathSeparator)
-            .Concat(Directory.Exists(DebianPostgres) ? Directory.GetDirectories(DebianPostgres).Select(version => version + "/bin") : [])
+            .Concat(
+                Directory.Exists(DebianPostgres)
+                    ? Directory.GetDirectories(DebianPostgres).Select(version => version + "/bin")
+                    : []
+            )
             .FirstOrDefault(folder => File.Exists(Path.Combine(folder, "initdb")))
         ?? throw new SampleFailedException(
             "This sample needs PostgreSQL, and found none. Install it: apt-get install postgresql, or brew install postgresql."

@@ -82,7 +82,8 @@ internal sealed class Story(Fleet fleet, Database database)
     /// <summary>Waits for ten more rows, and returns the server that has written the last one.</summary>
     private async Task<Server> FindFeederAsync()
     {
-        Task<List<string>> ReadAsync() => database.QueryAsync("SELECT server FROM seen ORDER BY n", row => row.GetString(0));
+        Task<List<string>> ReadAsync() =>
+            database.QueryAsync("SELECT server FROM seen ORDER BY n", row => row.GetString(0));
         List<string> seen = await ReadAsync();
         int before = seen.Count;
         await fleet.UntilAsync(() => "rows in the table", async () => (seen = await ReadAsync()).Count > before + 10);

@@ -368,7 +368,9 @@ public sealed class LoomClient : ILoomStore
     )
     {
         request.StartRevision = (await now.WaitAsync(token).ConfigureAwait(false)).Next.Number;
-        await foreach (WatchBatch batch in Watch(request, history).ReadAsync(showsBookmarks: false, token).ConfigureAwait(false))
+        await foreach (
+            WatchBatch batch in Watch(request, history).ReadAsync(showsBookmarks: false, token).ConfigureAwait(false)
+        )
         {
             yield return batch;
         }

@@ -67,7 +67,11 @@ public sealed partial class LoomStore
         }
 
         WatchBookmarks? bookmarks = query.IncludeBookmarks ? new(stream) : null;
-        while (await (bookmarks?.WaitToReadAsync(cancellationToken) ?? stream.WaitToReadAsync(cancellationToken)).ConfigureAwait(false))
+        while (
+            await (
+                bookmarks?.WaitToReadAsync(cancellationToken) ?? stream.WaitToReadAsync(cancellationToken)
+            ).ConfigureAwait(false)
+        )
         {
             if (stream.TryRead(out WatchMessage? message))
             {

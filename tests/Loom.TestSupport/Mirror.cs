@@ -26,7 +26,8 @@ internal sealed class Mirror<TValue>
     public SubscriptionBatch<int, TValue>[] Batches => Locked(batches.ToArray);
 
     /// <summary>The changes after copies.</summary>
-    public LoomChange<int, TValue>[] Changes => [.. Batches.Where(one => one.CopyReason is null).SelectMany(one => one.Changes)];
+    public LoomChange<int, TValue>[] Changes =>
+        [.. Batches.Where(one => one.CopyReason is null).SelectMany(one => one.Changes)];
 
     /// <summary>The reasons of the copies that were completed.</summary>
     public string[] Copies => [.. Batches.Where(one => one.EndsCopy).Select(one => one.CopyReason!)];
@@ -47,7 +48,9 @@ internal sealed class Mirror<TValue>
     /// <summary>Waits until a copy has ended, and the rows are those of the map.</summary>
     public async Task EqualsAsync(LoomMap<int, TValue> map)
     {
-        KeyValuePair<int, TValue>[] wanted = await map.All().Select(one => KeyValuePair.Create(one.Key, one.Value)).ToArrayAsync();
+        KeyValuePair<int, TValue>[] wanted = await map.All()
+            .Select(one => KeyValuePair.Create(one.Key, one.Value))
+            .ToArrayAsync();
         await Wait.UntilAsync(
             () => Batches is [.., { EndsCopy: true } or { CopyReason: null }] && Rows.SequenceEqual(wanted),
             () => $"{Rows.Length} rows to be the {wanted.Length} records, after {Batches.Length} batches"
@@ -93,13 +96,16 @@ internal sealed class Mirror<TValue>
         After(batch);
     }
 
-    internal class Subscription(LoomMap<int, TValue> map, Mirror<TValue> target) : LoomSubscription<int, TValue>(map, "mirror")
+    internal class Subscription(LoomMap<int, TValue> map, Mirror<TValue> target)
+        : LoomSubscription<int, TValue>(map, "mirror")
     {
         public override Task<string?> GetPositionAsync(CancellationToken cancellationToken) =>
             Task.FromResult(target.KeepsPosition ? target.Position : PositionNotKept);
 
-        public override Task BeginCopyAsync(SubscriptionBatch<int, TValue> batch, CancellationToken cancellationToken) =>
-            target.CommitAsync(batch, clears: true);
+        public override Task BeginCopyAsync(
+            SubscriptionBatch<int, TValue> batch,
+            CancellationToken cancellationToken
+        ) => target.CommitAsync(batch, clears: true);
 
         public override Task HandleAsync(SubscriptionBatch<int, TValue> batch, CancellationToken cancellationToken) =>
             target.CommitAsync(batch, clears: false);

@@ -22,7 +22,9 @@ internal static class SubscriptionRules
                 one.Error is not null ? $" Its last error: {Words.Sentence(one.Error)}"
                 : one.IsCopying ? " It is copying the map."
                 : "";
-            yield return Checks.SubscriptionBehind.Warning($"The subscription {one.Name} is {lag} behind.{why}{history}");
+            yield return Checks.SubscriptionBehind.Warning(
+                $"The subscription {one.Name} is {lag} behind.{why}{history}"
+            );
         }
         else
         {

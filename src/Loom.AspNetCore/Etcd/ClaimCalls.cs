@@ -16,7 +16,11 @@ internal static class ClaimCalls
     private static readonly TimeSpan OwnTime = TimeSpan.FromSeconds(60);
 
     public static async Task<long> LeaseAsync(ILoomReplica store, long lease) =>
-        lease != 0 ? lease : (await store.Leases.GrantAsync(OwnTime, LeaseId.None, LeaseTraits.Reserved, CancellationToken.None)).Id.Number;
+        lease != 0
+            ? lease
+            : (await store.Leases.GrantAsync(OwnTime, LeaseId.None, LeaseTraits.Reserved, CancellationToken.None))
+                .Id
+                .Number;
 
     /// <summary>
     /// Waits for the first place. A campaigner's <paramref name="value"/> replaces what its lease's claim said before;

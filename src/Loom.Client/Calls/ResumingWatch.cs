@@ -30,7 +30,10 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
 
     /// <param name="showsBookmarks">Whether each bookmark beyond the first revision is delivered as an empty batch.</param>
     /// <param name="token">Ends the watch.</param>
-    public async IAsyncEnumerable<WatchBatch> ReadAsync(bool showsBookmarks, [EnumeratorCancellation] CancellationToken token)
+    public async IAsyncEnumerable<WatchBatch> ReadAsync(
+        bool showsBookmarks,
+        [EnumeratorCancellation] CancellationToken token
+    )
     {
         await foreach (WatchStep step in FollowAsync(token).ConfigureAwait(false))
         {

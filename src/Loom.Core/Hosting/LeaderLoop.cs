@@ -61,7 +61,12 @@ internal sealed class LeaderLoop(
             LoomElection election = new(
                 store,
                 name,
-                new LoomLockOptions { TimeToLive = options.TimeToLive, LoggerFactory = logs, IsLoomsOwn = IsLoomsOwn }
+                new LoomLockOptions
+                {
+                    TimeToLive = options.TimeToLive,
+                    LoggerFactory = logs,
+                    IsLoomsOwn = IsLoomsOwn,
+                }
             );
             await using LockHandle lead = await election
                 .CampaignAsync(Encoding.UTF8.GetBytes(self.ToString()), stopping)

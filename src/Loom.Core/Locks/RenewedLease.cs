@@ -233,7 +233,9 @@ internal sealed class RenewedLease : IAsyncDisposable
         try
         {
             return (
-                await store.Leases.GrantAsync(timeToLive, new LeaseId(Id), LeaseTraits.Reserved, cancellationToken).ConfigureAwait(false)
+                await store
+                    .Leases.GrantAsync(timeToLive, new LeaseId(Id), LeaseTraits.Reserved, cancellationToken)
+                    .ConfigureAwait(false)
             ).TimeToLive;
         }
         catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseExists)

@@ -43,7 +43,9 @@ internal sealed class SharedLeases
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         for (int tries = 1; ; tries++)
         {
-            LeaseId id = await For(store, tries - 1).TakeAsync(store, map, timeToLive, LeaseTraits.None, ct).ConfigureAwait(false);
+            LeaseId id = await For(store, tries - 1)
+                .TakeAsync(store, map, timeToLive, LeaseTraits.None, ct)
+                .ConfigureAwait(false);
             try
             {
                 return await write(id).ConfigureAwait(false);
@@ -114,7 +116,10 @@ internal sealed class SharedLeases
                 }
 
                 known.Add(
-                    lease = new Shared(Math.Ceiling(seconds + slack), now, own => GrantAsync(store, own, traits)) { Map = map }
+                    lease = new Shared(Math.Ceiling(seconds + slack), now, own => GrantAsync(store, own, traits))
+                    {
+                        Map = map,
+                    }
                 );
             }
 
@@ -134,7 +139,9 @@ internal sealed class SharedLeases
         {
             // The store refuses what is too long, with its own message.
             TimeSpan time = TimeSpan.FromSeconds(Math.Min(lease.Seconds, TimeSpan.MaxValue.TotalSeconds / 2));
-            LeaseGrant grant = await store.Leases.GrantAsync(time, LeaseId.None, traits | LeaseTraits.EndsWithKeys, CancellationToken.None).ConfigureAwait(false);
+            LeaseGrant grant = await store
+                .Leases.GrantAsync(time, LeaseId.None, traits | LeaseTraits.EndsWithKeys, CancellationToken.None)
+                .ConfigureAwait(false);
             long clusterTime = store.ClusterTime;
             lock (gate)
             {

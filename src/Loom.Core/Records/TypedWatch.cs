@@ -40,7 +40,9 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
             KeyValue? now = await store.GetAsync(change.KeyValue.Key, ReadConsistency.Local, ct).ConfigureAwait(false);
 
             // A record of a newer version is not broken. Its delete is no correction, and a newer process can read it.
-            bool isCorrected = now is null ? error.Code == LoomErrorCode.UnreadableRecord : now.ModRevision > change.KeyValue.ModRevision && CanRead(now);
+            bool isCorrected = now is null
+                ? error.Code == LoomErrorCode.UnreadableRecord
+                : now.ModRevision > change.KeyValue.ModRevision && CanRead(now);
             if (!isCorrected)
             {
                 throw;

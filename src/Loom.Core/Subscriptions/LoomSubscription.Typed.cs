@@ -48,10 +48,7 @@ public abstract class LoomSubscription<
     /// may hold rows that the map no longer has, and no delete will come for them. So delete all rows now, or mark them and
     /// delete those that are still marked at <see cref="SubscriptionBatch{TKey, TValue}.EndsCopy"/>.
     /// </summary>
-    public abstract Task BeginCopyAsync(
-        SubscriptionBatch<TKey, TValue> batch,
-        CancellationToken cancellationToken
-    );
+    public abstract Task BeginCopyAsync(SubscriptionBatch<TKey, TValue> batch, CancellationToken cancellationToken);
 
     /// <summary>
     /// Applies the changes of a batch to the target, and stores the batch's position. If both happen in one transaction of
@@ -59,10 +56,7 @@ public abstract class LoomSubscription<
     /// </summary>
     /// <param name="batch">A part of the copy, or the changes of one or more whole transactions.</param>
     /// <param name="cancellationToken">Cancelled when the host stops, or when another process may take over.</param>
-    public abstract Task HandleAsync(
-        SubscriptionBatch<TKey, TValue> batch,
-        CancellationToken cancellationToken
-    );
+    public abstract Task HandleAsync(SubscriptionBatch<TKey, TValue> batch, CancellationToken cancellationToken);
 
     private protected sealed override Task LeadAsync(
         SubscriptionProcess process,

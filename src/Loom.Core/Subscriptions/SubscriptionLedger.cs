@@ -140,7 +140,8 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         {
             await (state == saved ? Task.CompletedTask : SaveAsync()).ConfigureAwait(false);
         }
-        catch (Exception unsaved) when (unsaved is LoomException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception unsaved)
+            when (unsaved is LoomException or OperationCanceledException or ObjectDisposedException)
         {
             // The stored state is still right: at worst the last batch is offered again.
         }

@@ -49,7 +49,10 @@ internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, 
     {
         try
         {
-            SubscriptionState? state = JsonSerializer.Deserialize(bytes.Span, SubscriptionJson.Default.SubscriptionState);
+            SubscriptionState? state = JsonSerializer.Deserialize(
+                bytes.Span,
+                SubscriptionJson.Default.SubscriptionState
+            );
             return state is { Done.Revision: > 0 } ? state : null;
         }
         catch (JsonException)

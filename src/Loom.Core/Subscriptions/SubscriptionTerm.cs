@@ -79,7 +79,9 @@ internal sealed class SubscriptionTerm<
         RangeResult page;
         try
         {
-            page = (await Scan.StepAsync(new Reader(map.Store), query, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0];
+            page = (
+                await Scan.StepAsync(new Reader(map.Store), query, [], ReadConsistency.Local, ct).ConfigureAwait(false)
+            )[0];
         }
         catch (LoomException error) when (error.Code == LoomErrorCode.Compacted)
         {
@@ -87,9 +89,13 @@ internal sealed class SubscriptionTerm<
             return;
         }
 
-        SubscriptionProgress next = page.HasMore && page.KeyValues.Count > 0
-            ? done with { CopiedThrough = page.KeyValues[^1].Key.ToArray() }
-            : new(done.Revision, null);
+        SubscriptionProgress next =
+            page.HasMore && page.KeyValues.Count > 0
+                ? done with
+                {
+                    CopiedThrough = page.KeyValues[^1].Key.ToArray(),
+                }
+                : new(done.Revision, null);
         IEnumerable<WatchEvent> puts = page.KeyValues.Select(pair => new WatchEvent(WatchEventKind.Put, pair));
         await DeliverAsync(await ReadAsync(puts, ct).ConfigureAwait(false), next, ct).ConfigureAwait(false);
     }
@@ -160,7 +166,11 @@ internal sealed class SubscriptionTerm<
     /// Gives one batch to the target. The fenced write before it proves that this process still leads, and that the changes
     /// belong to the history in which the position is stored.
     /// </summary>
-    private Task DeliverAsync(List<LoomChange<TKey, TValue>> changes, SubscriptionProgress next, CancellationToken ct) =>
+    private Task DeliverAsync(
+        List<LoomChange<TKey, TValue>> changes,
+        SubscriptionProgress next,
+        CancellationToken ct
+    ) =>
         WithHandlerAsync(async handler =>
         {
             SubscriptionProgress done = ledger.Done;
@@ -180,7 +190,9 @@ internal sealed class SubscriptionTerm<
                 EndsCopy = done.CopyReason is not null && next.CopyReason is null,
             };
             bool beginsCopy = done is { CopyReason: not null, CopiedThrough: null };
-            await (beginsCopy ? handler.BeginCopyAsync(batch, ct) : handler.HandleAsync(batch, ct)).ConfigureAwait(false);
+            await (beginsCopy ? handler.BeginCopyAsync(batch, ct) : handler.HandleAsync(batch, ct)).ConfigureAwait(
+                false
+            );
             ledger.Confirm();
         });
 

@@ -35,7 +35,11 @@ internal sealed class AppliedState
         content = from.Content;
         Leases = from.Leases;
         staged = new StagedView(from.Index, from.Records, Leases) { Import = from.Header.State.Import };
-        Generation = new(from.Index, from.Records, from.Header.State, content.Sums) { IsAwaited = isAwaited, LeaseShare = Leases.UsedShare };
+        Generation = new(from.Index, from.Records, from.Header.State, content.Sums)
+        {
+            IsAwaited = isAwaited,
+            LeaseShare = Leases.UsedShare,
+        };
     }
 
     /// <summary>Index and records, and what is published of them. Any thread.</summary>

@@ -57,7 +57,8 @@ internal abstract record ControlCommand(CommandKind Kind) : Command(Kind);
 internal sealed record CompactCommand(long Revision) : ControlCommand(CommandKind.Compact);
 
 /// <summary>Grants a lease, which its caller owns. The id is the proposer's choice; the time to live has its least already.</summary>
-internal sealed record LeaseGrantCommand(long Id, long Seconds, LeaseTraits Traits = LeaseTraits.None) : ControlCommand(CommandKind.LeaseGrant);
+internal sealed record LeaseGrantCommand(long Id, long Seconds, LeaseTraits Traits = LeaseTraits.None)
+    : ControlCommand(CommandKind.LeaseGrant);
 
 /// <summary>Ends a lease and deletes its keys, whatever its time.</summary>
 internal sealed record LeaseRevokeCommand(long Id) : ControlCommand(CommandKind.LeaseRevoke);

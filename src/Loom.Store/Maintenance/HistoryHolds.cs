@@ -15,7 +15,12 @@ internal static class HistoryHolds
     private const double MaxQuotaShare = 0.75;
 
     /// <summary>The revision at which to compact, if the settings ask for <paramref name="wanted"/>.</summary>
-    public static long Limit(long wanted, IEnumerable<SubscriptionReport> subscriptions, long usedBytes, long quotaBytes) =>
+    public static long Limit(
+        long wanted,
+        IEnumerable<SubscriptionReport> subscriptions,
+        long usedBytes,
+        long quotaBytes
+    ) =>
         quotaBytes > 0 && usedBytes >= MaxQuotaShare * quotaBytes
             ? wanted
             : subscriptions.Where(one => one.HoldsHistory).Select(one => one.Revision).Append(wanted).Min();

@@ -41,7 +41,8 @@ internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry,
         LeaseTraits traits = LeaseTraits.None
     )
     {
-        long seconds = (traits & LeaseTraits.EndsWithKeys) != 0 ? Math.Min(grantedSeconds, UnusedSeconds) : grantedSeconds;
+        long seconds =
+            (traits & LeaseTraits.EndsWithKeys) != 0 ? Math.Min(grantedSeconds, UnusedSeconds) : grantedSeconds;
         return new Lease(id, grantedSeconds, After(clusterTime, seconds), owner) { Traits = traits };
     }
 

@@ -22,8 +22,16 @@ internal sealed class RulesTests
         ("many leases", p => p["a"].Root!.LeaseShare = 0.8, "Warning leases-near-limit"),
         ("no more leases", p => p["a"].Root!.LeaseShare = 1, "Critical leases-near-limit"),
         ("a short lag", p => p.Cluster.Subscriptions = [new() { LagSeconds = 299 }], ""),
-        ("a long lag", p => p.Cluster.Subscriptions = [new() { LagSeconds = 300, IsRunning = true }], "Warning subscription-behind"),
-        ("between two retries", p => p.Cluster.Subscriptions = [new() { LagSeconds = 300, Error = "IOException" }], "Warning subscription-behind"),
+        (
+            "a long lag",
+            p => p.Cluster.Subscriptions = [new() { LagSeconds = 300, IsRunning = true }],
+            "Warning subscription-behind"
+        ),
+        (
+            "between two retries",
+            p => p.Cluster.Subscriptions = [new() { LagSeconds = 300, Error = "IOException" }],
+            "Warning subscription-behind"
+        ),
         ("no subscriber", p => p.Cluster.Subscriptions = [new() { LagSeconds = 300 }], "Warning subscription-stopped"),
         (
             "a build under way",

@@ -26,7 +26,11 @@ internal sealed class SubscriptionSightTests
         await using LoomStore store = await LoomStore.OpenAsync(options);
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
         ServeSettings settings = new() { ListenClientUrls = [url], Store = options };
-        await using NodeServer server = await NodeServer.StartAsync(Task.FromResult<ILoomReplica>(store), settings, null);
+        await using NodeServer server = await NodeServer.StartAsync(
+            Task.FromResult<ILoomReplica>(store),
+            settings,
+            null
+        );
         LoomMap<int, int> map = store.Map<int, int>("orders");
         Mirror<int> target = new();
         await using (target.Run(map))
@@ -42,11 +46,16 @@ internal sealed class SubscriptionSightTests
 
         using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
         string metrics = await http.GetStringAsync(new Uri(url + "/metrics"));
-        Assert.That(metrics, Does.Match("""\nloom_store_subscription_lag_seconds\{subscription="orders/mirror"\} 3[6-9]\d\d\n"""));
+        Assert.That(
+            metrics,
+            Does.Match("""\nloom_store_subscription_lag_seconds\{subscription="orders/mirror"\} 3[6-9]\d\d\n""")
+        );
         Assert.That(metrics, Does.Contain("\nloom_store_leases 1\n").And.Contain("\nloom_store_leases_used_ratio "));
         await DoctorRun.UntilAsync(run => run.Names("subscription-stopped"), "--endpoints", url);
 
-        string advice = Checks.SubscriptionStopped.Fix.Split(": loom ")[1].Replace("MAP/NAME", "orders/mirror", StringComparison.Ordinal);
+        string advice = Checks
+            .SubscriptionStopped.Fix.Split(": loom ")[1]
+            .Replace("MAP/NAME", "orders/mirror", StringComparison.Ordinal);
         CommandRun deleted = await CommandRun.OfAsync([.. advice.Split(' '), "--endpoints", url]);
         Assert.That(deleted.Code, Is.Zero, deleted.ToString());
         Assert.That(store.Subscriptions(), Is.Empty);

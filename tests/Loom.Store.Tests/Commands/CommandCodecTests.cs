@@ -117,7 +117,9 @@ internal sealed class CommandCodecTests
         Deletes.Select(delete => (Command)new DeleteCommand(delete)),
         Transactions(3).Select(transaction => (Command)new TransactionCommand(transaction)),
         Gen.Long.Select(revision => (Command)new CompactCommand(revision)),
-        Gen.Select(Gen.Long, Gen.Long, Gen.Int[0, 3], (id, seconds, traits) => (Command)new LeaseGrantCommand(id, seconds, (LeaseTraits)traits)),
+        Gen.Select(Gen.Long, Gen.Long, Gen.Int[0, 3], (id, seconds, traits) =>
+            (Command)new LeaseGrantCommand(id, seconds, (LeaseTraits)traits)
+        ),
         Gen.Long.Select(id => (Command)new LeaseRevokeCommand(id)),
         Gen.Long.Array[0, 20].Select(ids => (Command)new LeaseRenewCommand([.. ids.Distinct().Order()])),
         Gen.Select(Gen.Long, Gen.Long.Array[0, 20], (term, ids) =>

@@ -179,15 +179,17 @@ internal sealed class SharedLeaseTests
 
         // Half a million grants would take too long, so the leases go straight into the table.
         void Fill(int count) =>
-            store.Replica.Machine.ReadLeases((leases, _) =>
-            {
-                while (leases.Count < count)
+            store.Replica.Machine.ReadLeases(
+                (leases, _) =>
                 {
-                    leases.Set(Lease.From(leases.Count + 1, 1_000_000, 0));
-                }
+                    while (leases.Count < count)
+                    {
+                        leases.Set(Lease.From(leases.Count + 1, 1_000_000, 0));
+                    }
 
-                return 0;
-            });
+                    return 0;
+                }
+            );
     }
 
     private static async Task<int> CountAsync(ILoomStore store) => (await store.Leases.ListAsync()).Ids.Count;

@@ -40,7 +40,9 @@ internal sealed class HeldHistoryTests : IAsyncDisposable
     public ValueTask DisposeAsync() => store.DisposeAsync();
 
     [Test]
-    public async Task A_stopped_subscription_continues_after_23_hours_and_begins_anew_after_27([Values(23, 27)] int hours)
+    public async Task A_stopped_subscription_continues_after_23_hours_and_begins_anew_after_27(
+        [Values(23, 27)] int hours
+    )
     {
         await map.PutAsync(1, 1);
         await RunOnceAsync();
@@ -97,7 +99,8 @@ internal sealed class HeldHistoryTests : IAsyncDisposable
     public async Task Two_subscriptions_in_an_idle_store_write_once_an_hour_and_keep_their_hold()
     {
         LoomMap<int, int> second = store.Map<int, int>("n");
-        await using IAsyncDisposable one = target.Run(map), two = new Mirror<int>().Run(second);
+        await using IAsyncDisposable one = target.Run(map),
+            two = new Mirror<int>().Run(second);
         await Wait.UntilAsync(() => store.Subscriptions() is [{ IsCopying: false }, { IsCopying: false }]);
         long before = store.Status.Revision.Number;
         DateTimeOffset began = time.GetUtcNow();
@@ -109,7 +112,10 @@ internal sealed class HeldHistoryTests : IAsyncDisposable
         });
 
         Assert.That(time.GetUtcNow() - began, Is.AtLeast(TimeSpan.FromHours(2)));
-        Assert.That(store.Subscriptions().Select(report => (report.HoldsHistory, report.LagSeconds)), Has.All.EqualTo((true, 0.0)));
+        Assert.That(
+            store.Subscriptions().Select(report => (report.HoldsHistory, report.LagSeconds)),
+            Has.All.EqualTo((true, 0.0))
+        );
     }
 
     [Test]
@@ -130,7 +136,8 @@ internal sealed class HeldHistoryTests : IAsyncDisposable
     {
         await using IAsyncDisposable running = target.Run(map);
         await target.EqualsAsync(map);
-        TaskCompletionSource hangs = new(), returns = new();
+        TaskCompletionSource hangs = new(),
+            returns = new();
         target.Before = _ =>
         {
             hangs.TrySetResult();

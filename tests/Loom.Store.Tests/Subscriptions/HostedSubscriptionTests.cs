@@ -32,11 +32,19 @@ internal sealed class HostedSubscriptionTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
 
-        using IHost host = await StartAsync(store.Map<int, int>("m"), new(), loom => loom.AddSubscription<Scoped>().AddSubscription<Mirror<int>.Subscription>());
+        using IHost host = await StartAsync(store.Map<int, int>("m"), new(), loom =>
+            loom.AddSubscription<Scoped>().AddSubscription<Mirror<int>.Subscription>()
+        );
 
-        IEnumerable<Task> services = host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Select(one => one.ExecuteTask!);
+        IEnumerable<Task> services = host
+            .Services.GetServices<IHostedService>()
+            .OfType<BackgroundService>()
+            .Select(one => one.ExecuteTask!);
         Task ended = await Task.WhenAny(services).WaitAsync(Wait.Timeout);
-        await Assert.ThatAsync(() => ended, Throws.InvalidOperationException.With.Message.Contains("a name of its own"));
+        await Assert.ThatAsync(
+            () => ended,
+            Throws.InvalidOperationException.With.Message.Contains("a name of its own")
+        );
         await host.StopAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -46,12 +54,18 @@ internal sealed class HostedSubscriptionTests
         LoomStore store = ImmediateNode.OpenStore();
         LoomMap<int, int> map = store.Map<int, int>("m");
         Mirror<int> target = new();
-        Task running = new Mirror<int>.Subscription(map, target).RunAsync(Mirror<int>.Options(), CancellationToken.None);
+        Task running = new Mirror<int>.Subscription(map, target).RunAsync(
+            Mirror<int>.Options(),
+            CancellationToken.None
+        );
         await target.EqualsAsync(map);
 
         await store.DisposeAsync();
 
-        await Assert.ThatAsync(() => running.WaitAsync(Wait.Timeout), Throws.InstanceOf<LoomException>().Or.InstanceOf<ObjectDisposedException>());
+        await Assert.ThatAsync(
+            () => running.WaitAsync(Wait.Timeout),
+            Throws.InstanceOf<LoomException>().Or.InstanceOf<ObjectDisposedException>()
+        );
     }
 
     private static async Task<IHost> StartAsync(LoomMap<int, int> map, Mirror<int> target, Action<LoomBuilder> add)
@@ -69,7 +83,8 @@ internal sealed class HostedSubscriptionTests
         public int Batches { get; set; }
     }
 
-    private sealed class Scoped(LoomMap<int, int> map, Mirror<int> target, UnitOfWork work) : Mirror<int>.Subscription(map, target)
+    private sealed class Scoped(LoomMap<int, int> map, Mirror<int> target, UnitOfWork work)
+        : Mirror<int>.Subscription(map, target)
     {
         // A second batch in one scope is dropped, so the target never equals the map.
         public override Task HandleAsync(SubscriptionBatch<int, int> batch, CancellationToken cancellationToken) =>

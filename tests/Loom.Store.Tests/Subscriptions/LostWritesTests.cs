@@ -33,7 +33,9 @@ internal sealed class LostWritesTests
     }
 
     [Test]
-    public async Task A_restore_is_noticed_also_by_a_target_without_a_position([Values(0, LoomBackup.DefaultRevisionBump)] long bump)
+    public async Task A_restore_is_noticed_also_by_a_target_without_a_position(
+        [Values(0, LoomBackup.DefaultRevisionBump)] long bump
+    )
     {
         Mirror<int> target = new() { KeepsPosition = false };
         await WriteAsync("data", 0, 20, target);

@@ -42,9 +42,18 @@ internal sealed class SubscriptionTests : IAsyncDisposable
         await Wait.UntilAsync(() => target.Changes.Length == 2);
 
         SubscriptionBatch<int, int>[] copy = [.. target.Batches.Where(batch => batch.CopyReason is not null)];
-        Assert.That(copy.Select(batch => (batch.Changes.Count, batch.EndsCopy)), Is.EqualTo(new[] { (0, false), (1000, false), (1000, false), (100, true) }));
-        Assert.That(copy.SelectMany(batch => batch.Changes).Select(change => change.Value), Is.EqualTo(Enumerable.Range(0, 2100)));
-        Assert.That(target.Changes.Select(change => (change.Kind, change.Previous!.Value)), Is.EqualTo(new[] { (WatchEventKind.Put, 2050), (WatchEventKind.Delete, 2051) }));
+        Assert.That(
+            copy.Select(batch => (batch.Changes.Count, batch.EndsCopy)),
+            Is.EqualTo(new[] { (0, false), (1000, false), (1000, false), (100, true) })
+        );
+        Assert.That(
+            copy.SelectMany(batch => batch.Changes).Select(change => change.Value),
+            Is.EqualTo(Enumerable.Range(0, 2100))
+        );
+        Assert.That(
+            target.Changes.Select(change => (change.Kind, change.Previous!.Value)),
+            Is.EqualTo(new[] { (WatchEventKind.Put, 2050), (WatchEventKind.Delete, 2051) })
+        );
         await target.EqualsAsync(map);
     }
 
@@ -58,7 +67,9 @@ internal sealed class SubscriptionTests : IAsyncDisposable
             FailEvery(7);
         };
         target.After = _ => FailEvery(5);
-        await using IAsyncDisposable one = target.Run(map), two = target.Run(map), three = target.Run(map);
+        await using IAsyncDisposable one = target.Run(map),
+            two = target.Run(map),
+            three = target.Run(map);
         await target.EqualsAsync(map);
 
         await Task.WhenAll(Enumerable.Range(0, 4).Select(writer => Task.Run(() => WriteAsync(writer))));
@@ -66,7 +77,12 @@ internal sealed class SubscriptionTests : IAsyncDisposable
         await Wait.UntilAsync(() => target.Changes.Length >= 4 * 30 * 2);
         Revision[] revisions = [.. target.Changes.Select(change => change.Revision)];
         Assert.That(revisions, Has.Length.EqualTo(240).And.Ordered);
-        Assert.That(target.Batches.SelectMany(batch => batch.Changes.CountBy(change => change.Revision)).Select(group => group.Value), Has.All.EqualTo(2));
+        Assert.That(
+            target
+                .Batches.SelectMany(batch => batch.Changes.CountBy(change => change.Revision))
+                .Select(group => group.Value),
+            Has.All.EqualTo(2)
+        );
         Assert.That(target.Copies, Has.Length.EqualTo(1));
         await target.EqualsAsync(map);
 
@@ -119,7 +135,10 @@ internal sealed class SubscriptionTests : IAsyncDisposable
 
     [TestCase(true, 1)]
     [TestCase(false, 2)]
-    public async Task A_crash_after_the_commit_repeats_the_batch_only_if_the_target_keeps_no_position(bool keepsPosition, int times)
+    public async Task A_crash_after_the_commit_repeats_the_batch_only_if_the_target_keeps_no_position(
+        bool keepsPosition,
+        int times
+    )
     {
         Mirror<int> topic = new() { KeepsPosition = keepsPosition };
         await using IAsyncDisposable running = topic.Run(map);
@@ -158,7 +177,8 @@ internal sealed class SubscriptionTests : IAsyncDisposable
     [Test]
     public async Task A_process_that_was_paused_in_its_handler_cannot_undo_what_its_successor_has_done()
     {
-        TaskCompletionSource paused = new(), resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource paused = new(),
+            resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using (target.Run(map))
         {
             await target.EqualsAsync(map);
@@ -181,7 +201,10 @@ internal sealed class SubscriptionTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task It_waits_at_a_value_that_it_cannot_read_until_the_record_is_corrected([Values] bool isInCopy, [Values] bool isDeleted)
+    public async Task It_waits_at_a_value_that_it_cannot_read_until_the_record_is_corrected(
+        [Values] bool isInCopy,
+        [Values] bool isDeleted
+    )
     {
         WarningLines log = new();
         SubscriptionOptions options = Mirror<int>.Options();
@@ -192,7 +215,9 @@ internal sealed class SubscriptionTests : IAsyncDisposable
         await (isInCopy ? Task.CompletedTask : target.EqualsAsync(map));
         await store.PutAsync(key, "{broken"u8.ToArray());
         await map.PutAsync(8, 8);
-        await Wait.UntilAsync(() => store.Subscriptions() is [{ Error: { } error }] && error.Contains("LOOM1092", StringComparison.Ordinal));
+        await Wait.UntilAsync(() =>
+            store.Subscriptions() is [{ Error: { } error }] && error.Contains("LOOM1092", StringComparison.Ordinal)
+        );
         Assert.That(target.Rows, Is.Empty);
 
         await (isDeleted ? map.DeleteAsync(7) : (Task)map.PutAsync(7, 7));
@@ -266,7 +291,10 @@ internal sealed class SubscriptionTests : IAsyncDisposable
         target.After = _ => target.Position = null;
         await using IAsyncDisposable running = target.Run(map);
 
-        await Wait.UntilAsync(() => store.Subscriptions() is [{ Error: { } error }] && error.Contains("store batch.Position", StringComparison.Ordinal));
+        await Wait.UntilAsync(() =>
+            store.Subscriptions() is [{ Error: { } error }]
+            && error.Contains("store batch.Position", StringComparison.Ordinal)
+        );
         Assert.That(target.Rows, Is.Empty);
 
         target.After = _ => { };
@@ -287,8 +315,14 @@ internal sealed class SubscriptionTests : IAsyncDisposable
         }
 
         await other.EqualsAsync(longer);
-        Assert.That(store.Subscriptions().Select(one => (one.Name, one.IsRunning)), Is.EqualTo(new[] { ("m/mirror", false), ("m/mirror/mirror", true) }));
-        Assert.That((await map.DeleteSubscriptionAsync("mirror"), await map.DeleteSubscriptionAsync("mirror")), Is.EqualTo((true, false)));
+        Assert.That(
+            store.Subscriptions().Select(one => (one.Name, one.IsRunning)),
+            Is.EqualTo(new[] { ("m/mirror", false), ("m/mirror/mirror", true) })
+        );
+        Assert.That(
+            (await map.DeleteSubscriptionAsync("mirror"), await map.DeleteSubscriptionAsync("mirror")),
+            Is.EqualTo((true, false))
+        );
         Assert.That(store.Subscriptions().Select(one => one.Name), Is.EqualTo(new[] { "m/mirror/mirror" }));
     }
 

@@ -331,7 +331,10 @@ internal sealed class HeldJob : IAsyncDisposable
     /// <summary>The lease for a job that is done. Its grant is repeated, as the completion itself is.</summary>
     private ValueTask<LeaseId> KeeperAsync(int lostKeepers, CancellationToken token) =>
         Retries.RunAsync(
-            () => SharedLeases.For(Store, lostKeepers).TakeAsync(Store, Keys.Done.Text(""), Worker.Options.DoneRetention, LeaseTraits.Reserved, token),
+            () =>
+                SharedLeases
+                    .For(Store, lostKeepers)
+                    .TakeAsync(Store, Keys.Done.Text(""), Worker.Options.DoneRetention, LeaseTraits.Reserved, token),
             (error, _) => PauseBeforeRetry(error),
             token
         );
