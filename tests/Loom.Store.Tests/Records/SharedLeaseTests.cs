@@ -179,15 +179,17 @@ internal sealed class SharedLeaseTests
 
         // Half a million grants would take too long, so the leases go straight into the table.
         void Fill(int count) =>
-            store.Replica.Machine.ReadLeases((leases, _) =>
-            {
-                while (leases.Count < count)
+            store.Replica.Machine.ReadLeases(
+                (leases, _) =>
                 {
-                    leases.Set(Lease.From(leases.Count + 1, 1_000_000, 0));
-                }
+                    while (leases.Count < count)
+                    {
+                        leases.Set(Lease.From(leases.Count + 1, 1_000_000, 0));
+                    }
 
-                return 0;
-            });
+                    return 0;
+                }
+            );
     }
 
     private static async Task<int> CountAsync(ILoomStore store) => (await store.Leases.ListAsync()).Ids.Count;
@@ -195,7 +197,7 @@ internal sealed class SharedLeaseTests
     private static async Task RunOneJobAsync(LoomStore store, Func<JobContext, CancellationToken, Task> handler)
     {
         JobQueue queue = new(store, "q");
-        await queue.EnqueueAsync("", new JobOptions { MaxAttempts = 1 });
+        await queue.EnqueueAsync("", new JobOptions { Kind = "k", MaxAttempts = 1 });
         await using RunningWorker worker = new(queue, handler);
         JobQueueStatus status = await Wait.UntilAsync(() => queue.GetStatusAsync(), now => now.Done + now.Dead > 0);
         Assert.That(status.Done, Is.EqualTo(1));
