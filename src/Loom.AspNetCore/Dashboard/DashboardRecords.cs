@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Records;
-using Loom.Store.Model;
 using Loom.Store.Records;
 
 namespace Loom.AspNetCore.Dashboard;

@@ -154,6 +154,24 @@ internal sealed class MapCommandTests : WithMaps
     }
 
     [Test]
+    public async Task A_duplicate_that_a_correction_has_made_is_listed_and_can_be_deleted()
+    {
+        (_, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
+        CommandRun corrected = await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"ann@x"}""");
+        Assert.That(corrected.Error, Does.Contain("Unique values were not checked"));
+        Assert.That(async () => await byEmail.RebuildAsync(), Throws.TypeOf<UniqueViolationException>());
+
+        Assert.That(
+            await OutputAsync("indexes", "customers"),
+            Does.Match("has duplicates\nduplicates\t.*7.* and .*42")
+        );
+        Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "ann@x")), Is.EqualTo(new[] { "7", "42" }));
+        await OutputAsync("del", "customers", "00000000000000000042");
+        await byEmail.RebuildAsync();
+        Assert.That(await OutputAsync("list"), Is.EqualTo("customers\t1\temail (built)\n"));
+    }
+
+    [Test]
     public async Task Find_refuses_an_index_that_is_not_built_and_the_index_can_be_dropped()
     {
         await AddCustomersAsync();

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Loom.AspNetCore.Records;
-using Loom.Server.Cli.Maps;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 
