@@ -15,8 +15,9 @@ namespace Loom;
 /// this object lacks an index that it must have. So does a read or write of a record of a higher version.
 /// </remarks>
 /// <typeparam name="TKey">
-/// A string, an integer, an enum, bool, Guid, DateOnly, DateTimeOffset, or a flat tuple of up to seven of them. A
-/// DateTimeOffset is kept as UTC.
+/// A string, an integer, an enum, bool, Guid, Ulid, DateOnly, DateTime, DateTimeOffset, an id of your own type that holds
+/// one of them (<see cref="LoomKeyTypes"/>), or a flat tuple of up to seven of them. Times come back as UTC, and a local
+/// DateTime is refused.
 /// </typeparam>
 /// <typeparam name="TValue">What the serializer can write and read. A value is never null.</typeparam>
 public partial class LoomMap<
