@@ -1,6 +1,7 @@
 """The NuGet packages and the tool: opened, installed from a local feed, and run."""
 import os
 import re
+import shutil
 import zipfile
 from pathlib import Path
 from xml.etree import ElementTree
@@ -127,6 +128,26 @@ class Packages(Case):
             shipped = {file.name for file in (project / "out").iterdir()}
             self.assertIn("Loom.Client.dll", shipped)
             self.assertEqual(shipped & of_jobs, expected)
+
+    def test_no_common_type_changes_in_a_native_program(self):
+        """The package's own setting keeps the fields visible. A program that turns it off is told what to set."""
+        project = self.folder / "native"
+        project.mkdir()
+        shutil.copy(REPOSITORY / "tests/Loom.Store.Tests/Values/CommonTypes.cs", project)
+        shutil.copy(PACKAGING / "tests/NativeValues.cs", project)
+        self.write_project(project, "Microsoft.NET.Sdk", "Exe", ["Loom.Client"])
+        noda = re.search(r'"NodaTime" Version="(.*?)"', (REPOSITORY / "Directory.Packages.props").read_text())[1]
+        (project / "Directory.Build.props").write_text(
+            f"""<Project>
+              <PropertyGroup><PublishAot>true</PublishAot><InvariantGlobalization>true</InvariantGlobalization></PropertyGroup>
+              <ItemGroup><PackageReference Include="NodaTime" Version="{noda}" /></ItemGroup>
+            </Project>"""
+        )
+        publish = ["dotnet", "publish", project, "-r", "linux-x64", "-v", "q", "-o", project / "out"]
+        self.assertNotIn("warning IL", run(*publish, env=QUICK))
+        self.assertIn("0 unexpected", run(project / "out/native"))
+        run(*publish, "-p:IlcTrimMetadata=true", env=QUICK)
+        self.assertIn("Add <IlcTrimMetadata>false</IlcTrimMetadata>", run(project / "out/native", expect=1))
 
     def test_the_tool_installs_and_serves(self):
         files, _ = opened(self.feed, "loom")

@@ -2,7 +2,8 @@ namespace Loom;
 
 /// <summary>
 /// Turns values into bytes and back. <see cref="LoomSerializer"/> has those for JSON and MessagePack. An
-/// implementation must be safe from any thread.
+/// implementation must be safe from any thread. Before a map stores a value, it reads the bytes back and compares all
+/// fields. If one differs that is not marked with <c>[JsonIgnore]</c>, the write throws <see cref="NotSupportedException"/>.
 /// </summary>
 /// <typeparam name="T">The type of the values.</typeparam>
 public interface ILoomSerializer<T>

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
@@ -32,7 +33,7 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
             .Properties.Where(one => !one.IsExtensionData && (one.Get is not null || one.Set is not null))
             .ToDictionary(
                 one => one.Name,
-                one => new Member(one.Name, JsonShape.IsNested(one, type) ? Inner(one.PropertyType) : null),
+                one => new Member(one.Name, IsNested(one, type) ? Inner(one.PropertyType) : null),
                 type.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal
             );
 
@@ -46,8 +47,12 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
     /// <summary>Null: values of the type have no members.</summary>
     public static KnownMembers? Of(JsonTypeInfo type) =>
         type.Kind == JsonTypeInfoKind.None ? null
-        : Nullable.GetUnderlyingType(type.Type) is { } inner ? Of(type.Options.GetTypeInfo(inner))
+        : TypeFacts.OptionalOf(type.Type) is { } inner ? Of(type.Options.GetTypeInfo(inner))
         : All.GetValue(type, static one => new(one, one.PolymorphismOptions?.TypeDiscriminatorPropertyName));
+
+    /// <summary>Whether a member is written and read back by the metadata of its type, and not by a converter of its own.</summary>
+    public static bool IsNested(JsonPropertyInfo member, JsonTypeInfo owner) =>
+        member is { Get: not null, CustomConverter: null } && JsonFaults.IsReadBack(member, owner);
 
     /// <summary>The derived type that a discriminator names, or else this one.</summary>
     public KnownMembers Named(string? name) => name is null ? this : Derived.GetValueOrDefault(name, this);

@@ -7,8 +7,8 @@ namespace Loom;
 
 /// <summary>The serializers that come with Loom. A <see cref="LoomMap{TKey, TValue}"/> takes one of them.</summary>
 /// <remarks>
-/// They refuse to write a value that they would not read back whole. The <see cref="NotSupportedException"/> names the
-/// member or the derived type, and nothing is applied. In an update, JSON keeps the stored members that the type does
+/// What is put is what comes back: they refuse a value whose fields would differ after a read. The
+/// <see cref="NotSupportedException"/> names the member, and nothing is applied. In an update, JSON keeps the stored members that the type does
 /// not know. MessagePack refuses such an update (OutdatedMap).
 /// </remarks>
 public static class LoomSerializer
@@ -17,14 +17,18 @@ public static class LoomSerializer
         "This call uses reflection. In a trimmed or native program, use a JsonSerializerContext.";
 
     /// <summary>
-    /// System.Text.Json with public fields and the names of enums. It also sets properties whose setter is private or
-    /// missing. Constructor parameters without a default are required. A <c>byte[]</c> or
+    /// System.Text.Json that stores the state of an object as EF Core does: all its fields, also private ones, each under
+    /// the name of its property. A read sets those fields, and runs no constructor that has parameters. Members with
+    /// <c>[JsonIgnore]</c> or <c>[NotMapped]</c> are left out, and enums are stored by name. A <c>byte[]</c> or
     /// <c>ReadOnlyMemory&lt;byte&gt;</c> is stored as it is. A store without JSON options uses this one.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> Json<T>() => StoreJson.Of<T>(null);
 
-    /// <summary>System.Text.Json with your options. They become read-only.</summary>
+    /// <summary>
+    /// System.Text.Json with your options, such as converters and a naming policy. They become read-only. Unless they
+    /// have a context or a resolver of your own, objects are stored by their fields, as by <see cref="Json{T}()"/>.
+    /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> Json<T>(JsonSerializerOptions options)
     {
@@ -32,9 +36,11 @@ public static class LoomSerializer
         return StoreJson.Of<T>(options);
     }
 
-    /// <summary>System.Text.Json without reflection, for trimmed and native programs.</summary>
+    /// <summary>System.Text.Json without reflection, for trimmed and native programs. It stores only public members.</summary>
     /// <param name="type">A property of your <c>JsonSerializerContext</c>.</param>
-    /// <exception cref="NotSupportedException">An <c>init</c> property has a default, which a context would ignore.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The context would read a record wrongly: an <c>init</c> property has a default, or a setter is not public.
+    /// </exception>
     public static ILoomSerializer<T> Json<T>(JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using MessagePack;
 using MessagePack.Formatters;
@@ -9,8 +10,7 @@ using MessagePack.Resolvers;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// MessagePack's formats without attributes, changed where they lose data in silence. They read all that the unchanged
-/// ones have written.
+/// MessagePack's formats without attributes, changed where they lose data in silence.
 /// </summary>
 [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
 internal sealed class MessagePackFormats : IFormatterResolver
@@ -30,8 +30,11 @@ internal sealed class MessagePackFormats : IFormatterResolver
 
     private static IMessagePackFormatter<T>? Make<T>()
     {
-        // MessagePack emits the formatters of objects and unions. The others are written by hand, and trusted.
-        IMessagePackFormatter<T>? standard = ContractlessStandardResolver.Instance.GetFormatter<T>();
+        // The standard format turns each DateTime into UTC, and the native one keeps its kind.
+        IMessagePackFormatter<T>? standard = NativeDateTimeResolver.Instance.GetFormatter<T>()
+            ?? ContractlessStandardResolver.Instance.GetFormatter<T>();
+
+        // MessagePack emits the formatters of objects and unions. The others are written by hand.
         return standard is null ? null
             : typeof(T).IsEnum && !typeof(T).IsDefined(typeof(MessagePackFormatterAttribute), inherit: false)
                 ? new EnumNames<T>(standard)
@@ -74,13 +77,10 @@ internal sealed class MessagePackFormats : IFormatterResolver
     {
         private readonly IMessagePackFormatter<T> standard;
         private readonly MemberInfo[] members;
-        private readonly ParameterInfo[] parameters;
         private readonly HashSet<object> keys;
 
         /// <summary>MessagePack gives a missing parameter the default of its type, and not its own. By name or number.</summary>
         private readonly (object Key, ParameterInfo Parameter)[] defaults;
-
-        private bool isChecked;
 
         public Members(IMessagePackFormatter<T> standard)
         {
@@ -91,7 +91,7 @@ internal sealed class MessagePackFormats : IFormatterResolver
                 .. typeof(T).GetFields().Where(one => !one.IsStatic),
             ];
             keys = [.. members.Where(member => !IsIgnored(member)).Select(KeyOf)];
-            parameters = ChooseConstructor()?.GetParameters() ?? [];
+            ParameterInfo[] parameters = ChooseConstructor()?.GetParameters() ?? [];
             defaults =
             [
                 .. parameters
@@ -102,23 +102,8 @@ internal sealed class MessagePackFormats : IFormatterResolver
 
         public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options)
         {
-            if (!isChecked)
-            {
-                ILookup<bool, string> byLoss = members.ToLookup(IsOnlyWritten, member => member.Name);
-                LostMembers.Require(
-                    typeof(T),
-                    [.. byLoss[true]],
-                    byLoss[false],
-                    "Give it a public setter or a constructor parameter. If it is computed, mark it with [IgnoreDataMember]."
-                );
-                isChecked = true;
-            }
-
-            if (!typeof(T).IsSealed && value?.GetType() is { } actual && actual != typeof(T))
-            {
-                throw LostMembers.Derived(typeof(T), actual, "Use an abstract base type with MessagePack's [Union].");
-            }
-
+            // MessagePack would follow a cycle until the process ends.
+            RuntimeHelpers.EnsureSufficientExecutionStack();
             standard.Serialize(ref writer, value, options);
         }
 
@@ -162,11 +147,6 @@ internal sealed class MessagePackFormats : IFormatterResolver
                 .GetConstructors()
                 .Where(one => one.GetParameters().All(parameter => MemberOf(parameter) is not null))
                 .MaxBy(one => (one.IsDefined(typeof(SerializationConstructorAttribute)), one.GetParameters().Length));
-
-        private bool IsOnlyWritten(MemberInfo member) =>
-            member is not (PropertyInfo { SetMethod.IsPublic: true } or FieldInfo { IsInitOnly: false })
-            && !IsIgnored(member)
-            && !parameters.Any(parameter => MemberOf(parameter) == member);
 
         private void RequireKnown(MessagePackReader stored)
         {

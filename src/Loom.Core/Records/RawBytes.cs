@@ -1,7 +1,7 @@
 namespace Loom.Store.Records;
 
 /// <summary>Bytes stay bytes. As JSON they would be Base64, which a caller of the untyped calls does not expect.</summary>
-internal sealed class RawBytes<T> : ILoomSerializer<T>
+internal sealed class RawBytes<T> : ILoomSerializer<T>, ITestsItself
 {
     private static readonly Type Kind = Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T);
 

@@ -1,3 +1,5 @@
+using Loom.Store.Values;
+
 namespace Loom.Store.Records;
 
 /// <summary>How a map reads and writes the versions of its records.</summary>
@@ -46,7 +48,7 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
         byte[] bytes = older.Write(Serializer.Read(key, value));
         return Serializer.Write(Upgraded(key, older.Version, bytes)).AsSpan().SequenceEqual(value)
             ? bytes
-            : throw LostMembers.Refuse(
+            : throw ValueErrors.Refuse(
                 $"The record {KeyText.Show(key)} would be written as version {older.Version}, and read back as another value",
                 $"Store such values only after you have removed KeepWritingVersion. If version {older.Version} can hold this value, correct the functions that convert it."
             );

@@ -1,7 +1,4 @@
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Model;
-using MessagePack;
 
 namespace Loom.Store.Records;
 
@@ -9,6 +6,7 @@ namespace Loom.Store.Records;
 internal static class Serializers
 {
     /// <summary>Serializes a value, unless it is one that a caller passes only by mistake.</summary>
+    /// <exception cref="NotSupportedException">The value would not come back as it is. The message names the member.</exception>
     public static byte[] Write<T>(this ILoomSerializer<T> serializer, T value)
     {
         if (value is null)
@@ -24,7 +22,18 @@ internal static class Serializers
             );
         }
 
-        return Unawaited.IsTask(value) ? throw TypedErrors.NotAwaited() : serializer.Serialize(value);
+        if (Unawaited.IsTask(value))
+        {
+            throw TypedErrors.NotAwaited();
+        }
+
+        byte[] bytes = serializer.Serialize(value);
+        if (serializer is not ITestsItself)
+        {
+            new OtherFormat<T>(serializer).Test(value, bytes);
+        }
+
+        return bytes;
     }
 
     /// <summary>
@@ -65,75 +74,5 @@ internal interface IKeepsUnknown
     byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next);
 }
 
-internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown
-{
-    private readonly JsonTypeInfo<T> type;
-
-    public JsonValues(JsonTypeInfo<T> type)
-    {
-        // Not at the first write: a process that only reads would get wrong values too.
-        LostDefaults.Require(type, []);
-        this.type = type;
-    }
-
-    public byte[] Serialize(T value)
-    {
-        byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(value, type);
-        JsonShape.Require(type, value);
-        return bytes;
-    }
-
-    public T Deserialize(ReadOnlyMemory<byte> bytes) =>
-        JsonSerializer.Deserialize(bytes.Span, type) ?? throw new JsonException("The value is null.");
-
-    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next) =>
-        KnownMembers.Of(type) is { } known ? JsonMerge.Keep(known, key, stored, next) : next;
-
-    /// <summary>The name of a member that <see cref="Deserialize"/> has skipped. Null: it has read the whole value.</summary>
-    public string? FirstUnknown(ReadOnlyMemory<byte> stored)
-    {
-        if (KnownMembers.Of(type) is not { } known)
-        {
-            return null;
-        }
-
-        using JsonDocument value = JsonDocument.Parse(stored, new() { MaxDepth = type.Options.MaxDepth });
-        return known.FirstUnknown(value.RootElement);
-    }
-}
-
-internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options, MessagePackSerializerOptions strict)
-    : ILoomSerializer<T>,
-        IKeepsUnknown
-{
-    public byte[] Serialize(T value)
-    {
-        try
-        {
-            return MessagePackSerializer.Serialize(value, options);
-        }
-        catch (MessagePackSerializationException wrapped) when (wrapped.InnerException is NotSupportedException refusal)
-        {
-            throw new NotSupportedException(refusal.Message, wrapped);
-        }
-    }
-
-    public T Deserialize(ReadOnlyMemory<byte> bytes) =>
-        MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");
-
-    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next)
-    {
-        try
-        {
-            _ = MessagePackSerializer.Deserialize<T>(stored, strict);
-            return next;
-        }
-        catch (MessagePackSerializationException wrapped)
-        {
-            // MessagePack has rare names of its own, as for a hidden member. A type that writes the same bytes lacks none.
-            return Serialize(this.Read(key, stored)).AsSpan().SequenceEqual(stored.Span)
-                ? next
-                : throw TypedErrors.CannotKeep(key, wrapped.GetBaseException().Message, "MessagePack");
-        }
-    }
-}
+/// <summary>Marks Loom's own serializers, which return only bytes that come back as the value. All others are tested outside.</summary>
+internal interface ITestsItself;

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
@@ -30,22 +31,40 @@ internal static class StoreJson
     {
         if (JsonSerializer.IsReflectionEnabledByDefault)
         {
-            options ??= JsonDefaults.Options;
-            options.MakeReadOnly(populateMissingResolver: true);
+            if (options is null)
+            {
+                JsonTypeInfo<T> byDefault = Find<T>(JsonDefaults.Options)!;
+                return new JsonValues<T>(byDefault, PlainValues.For(byDefault));
+            }
+
+            options = JsonDefaults.Extend(options);
         }
 
-        if (options?.TypeInfoResolver is not null)
+        if (options?.TypeInfoResolver is not null && Find<T>(options) is { } type)
         {
-            options.MakeReadOnly();
-            if (options.TryGetTypeInfo(typeof(T), out JsonTypeInfo? type))
-            {
-                return new JsonValues<T>((JsonTypeInfo<T>)type);
-            }
+            return new JsonValues<T>(type);
         }
 
         throw new NotSupportedException(
             $"The JSON options of the store do not know the type {typeof(T).Name}. Nothing was applied. Add the type to a JsonSerializerContext. Then set JsonOptions in the store's options to the Options of that context."
         );
+    }
+
+    private static JsonTypeInfo<T>? Find<T>(JsonSerializerOptions options)
+    {
+        try
+        {
+            options.MakeReadOnly();
+            return options.TryGetTypeInfo(typeof(T), out JsonTypeInfo? type) ? (JsonTypeInfo<T>)type : null;
+        }
+        catch (Exception invalid) when (invalid is InvalidOperationException or ArgumentException)
+        {
+            throw ValueErrors.Refuse(
+                $"{TypeFacts.NameOf(typeof(T))} cannot be stored as JSON: {invalid.Message}",
+                "Only if the field or property that holds this need not be stored, mark it with [JsonIgnore].",
+                invalid
+            );
+        }
     }
 
     private static class Known<T>
@@ -59,9 +78,9 @@ internal static class StoreJson
 
     /// <summary>
     /// For a static type such as <see cref="object"/>. The value itself decides, so that a string is stored as text
-    /// however the caller's variable is declared.
+    /// however the caller's variable is declared. A plain key has no type of its own, so a reader may ask for the real one.
     /// </summary>
-    private sealed class TextOrJson<T>(JsonSerializerOptions? options) : ILoomSerializer<T>
+    private sealed class TextOrJson<T>(JsonSerializerOptions? options) : ILoomSerializer<T>, ITestsItself
     {
         public byte[] Serialize(T value) =>
             value switch
@@ -71,6 +90,7 @@ internal static class StoreJson
                 ReadOnlyMemory<byte> bytes => bytes.ToArray(),
                 Memory<byte> bytes => bytes.ToArray(),
                 ArraySegment<byte> bytes => [.. bytes],
+                _ when typeof(T) == typeof(object) => ((JsonValues<T>)Of<T>(options)).SerializeAsItsType(value!),
                 _ => Of<T>(options).Serialize(value),
             };
 
@@ -87,7 +107,7 @@ internal static class StoreJson
         }
     }
 
-    private sealed class Text : ILoomSerializer<string>
+    private sealed class Text : ILoomSerializer<string>, ITestsItself
     {
         public static readonly object Instance = new Text();
 

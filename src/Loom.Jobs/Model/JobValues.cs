@@ -34,9 +34,7 @@ internal static class JobValues
 
         try
         {
-            byte[] bytes = value is null ? [] : StoreJson.Of<T>(options).Write(value);
-            _ = Read<T>("The value", bytes, options);
-            return bytes;
+            return value is null ? [] : StoreJson.Of<T>(options).Write(value);
         }
         catch (Exception exception) when (exception is not (NotSupportedException or OutOfMemoryException))
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Loom.Raft;
 
@@ -36,6 +37,7 @@ public sealed record Configuration(
     /// The settings of the cluster that consensus does not need, as text by name (E13). Where one is missing, each
     /// member goes by its own options.
     /// </summary>
+    [JsonIgnore]
     internal ImmutableSortedDictionary<string, string> Settings { get; init; } = Model.ClusterSettings.None;
 
     /// <summary>The member with this id, or null.</summary>

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Values;
 using Loom.Testing.Clock;
 
 namespace Loom.Testing.Cluster;
@@ -22,6 +23,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
     public MemoryCluster(IReadOnlyList<string> datacenters, LoomOptions? options, DateTimeOffset? start)
     {
+        ValueFormat.ReadsAllBack = true;
         this.options = Checked(options);
         loop = new ConsensusLoop(this.options.ToRaft(), datacenters.Count);
         writes = new WritesInFlight(gate);

@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations.Schema;
 using System.Text.Json.Serialization;
 using Loom.Jobs;
 using Loom.TestSupport;
@@ -124,6 +125,17 @@ internal sealed partial class RecordsSampleTests
     }
 
     [Test]
+    public async Task The_entity_is_stored_as_the_page_says()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        Basket basket = new("ann");
+        basket.Add(new("apple", 2));
+        await store.PutAsync("basket", basket);
+        string page = await File.ReadAllTextAsync(Path.Combine(TestRun.Repository, "docs/embed/records.md"));
+        Assert.That(page, Does.Contain($"`{store.Get<string>("basket")}`"));
+    }
+
+    [Test]
     public async Task A_coupon_is_redeemed_once()
     {
         await using LoomStore store = Loom.TestSupport.ImmediateNode.OpenStore();
@@ -155,6 +167,32 @@ internal sealed partial class RecordsSampleTests
     public sealed record Item(string Name, int Count);
 
     public sealed record Order(string Customer, decimal Total, string? Invoice = null);
+
+    // end
+
+    // sample: entity
+    public sealed class Basket
+    {
+        private readonly List<Item> _items = [];
+        private readonly List<object> _events = [];
+
+        public Basket(string owner) => Owner = owner.ToUpperInvariant();
+
+        private Basket() { }
+
+        public string? Owner { get; private set; }
+
+        public IReadOnlyCollection<Item> Items => _items;
+
+        [NotMapped]
+        public IReadOnlyCollection<object> Events => _events;
+
+        public void Add(Item item)
+        {
+            _items.Add(item);
+            _events.Add(item);
+        }
+    }
 
     // end
 

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using System.Collections.ObjectModel;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using MessagePack;
@@ -39,50 +37,17 @@ public sealed partial class SerializerTests
     }
 
     [Test]
-    public void A_serializer_that_cannot_read_a_member_back_refuses_to_write_and_still_reads()
+    public void MessagePack_refuses_a_private_setter_as_soon_as_it_has_a_value()
     {
-        ILoomSerializer<Account>[] serializers =
-        [
-            LoomSerializer.Json(Context.Default.Account),
-            LoomSerializer.Json<Account>(new JsonSerializerOptions()),
-            LoomSerializer.MessagePack<Account>(),
-        ];
-        foreach (ILoomSerializer<Account> serializer in serializers)
-        {
-            RequireRefusal(serializer, new Account(), "Account.Balance");
-        }
-
-        Assert.That(serializers[0].Deserialize("""{"Name":"ann"}"""u8.ToArray()).Name, Is.EqualTo("ann"));
+        Account account = new();
+        Assert.That(RoundTrip(LoomSerializer.MessagePack<Account>(), account).Balance, Is.Zero);
+        account.Deposit(70);
+        RequireRefusal(LoomSerializer.MessagePack<Account>(), account, "Account.Balance");
     }
 
     [Test]
-    public void State_that_no_serializer_reads_back_is_refused()
-    {
-        RequireRefusal(LoomSerializer.Json<Dictionary<string, Basket>>(), new() { ["a"] = new() }, "Basket.Lines");
-        RequireRefusal(LoomSerializer.MessagePack<Basket[]>(), [new()], "Basket.Lines");
-        RequireRefusal(LoomSerializer.Json<(Basket, int)?>(), (new(), 1), "Basket.Lines");
-        RequireRefusal(LoomSerializer.Json<Stack<int>>(), new([1, 2]), "reverse");
-        RequireRefusal(LoomSerializer.Json<TwoWays>(), new(1), "constructor");
-        RequireRefusal(LoomSerializer.Json(Context.Default.Pair), new((1, 2)), "Item1");
-    }
-
-    [Test]
-    public void A_collection_that_json_cannot_make_is_refused()
-    {
-        RequireRefusal(LoomSerializer.Json<Tagged>(), new("a"), "ReadOnlyCollection");
-        RequireRefusal(
-            LoomSerializer.Json<ReadOnlyDictionary<string, int>[]>(),
-            [ReadOnlyDictionary<string, int>.Empty],
-            "ReadOnlyDictionary"
-        );
-    }
-
-    [Test]
-    public void The_refusal_of_a_collection_names_its_member()
-    {
-        RequireRefusal(LoomSerializer.Json<Tagged[]>(), [new("a")], "Tagged.Tags");
-        RequireRefusal(LoomSerializer.Json<Editor>(), new([new([1, 2])]), "Editor.Undo");
-    }
+    public void A_context_without_fields_refuses_a_tuple() =>
+        RequireRefusal(LoomSerializer.Json(Context.Default.Pair), new((1, 2)), "Pair.Both.Item1");
 
     [Test]
     public void A_derived_value_is_refused_unless_its_base_names_it()
@@ -143,7 +108,6 @@ public sealed partial class SerializerTests
                     [Guid.Empty],
                 ],
             Task = new Task3("a"),
-            Any = (object)new Circle("c", 2),
             Node = JsonNode.Parse("{}"),
             At = (Revision?)new Revision(7),
         };
@@ -183,34 +147,6 @@ public sealed partial class SerializerTests
         public void Deposit(int amount) => Balance += amount;
     }
 
-    public sealed class Basket
-    {
-        private readonly List<string> items = ["apple"];
-
-        public IReadOnlyList<string> Lines => items;
-    }
-
-    public sealed class TwoWays
-    {
-        public TwoWays(int number) => Number = number;
-
-        public TwoWays(string text) => Number = text.Length;
-
-        public int Number { get; set; }
-    }
-
-    public sealed record Tagged(string Text)
-    {
-        public ReadOnlyCollection<string> Tags { get; } = new(Text.Split(' '));
-    }
-
-    public sealed record Editor(List<Stack<int>> Undo);
-
-    public sealed record Priced(string Name)
-    {
-        public IFormattable Code { get; } = Stage.New;
-    }
-
     public record Shape(string Name);
 
     public sealed record Circle(string Name, int Radius) : Shape(Name);
@@ -234,7 +170,6 @@ public sealed partial class SerializerTests
     [MessagePackObject]
     public sealed record Numbered([property: Key(0)] string Name, [property: Key(1)] int Retries = 3);
 
-    [JsonSerializable(typeof(Account))]
     [JsonSerializable(typeof(Drawing))]
     [JsonSerializable(typeof(Pair))]
     internal sealed partial class Context : JsonSerializerContext;

@@ -1,6 +1,9 @@
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Loom.Jobs;
 using Loom.Raft;
+using Loom.Store.Records;
+using Loom.Store.Values;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -31,6 +34,15 @@ internal sealed class PublicValueTests
         string text = JsonSerializer.Serialize(value, type);
 
         Assert.That(Samples.Text(JsonSerializer.Deserialize(text, type)), Is.EqualTo(Samples.Text(value)), text);
+    }
+
+    /// <summary>The step of a job may return one.</summary>
+    [TestCaseSource(nameof(Types))]
+    public void Is_not_refused_by_the_default_serializer(Type type)
+    {
+        object value = new Samples().Of(type)!;
+        JsonTypeInfo info = JsonDefaults.Options.GetTypeInfo(type);
+        Assert.That(() => new JsonFormat(info, info).WriteTested(value), Throws.Nothing);
     }
 
     /// <summary>ASP.NET Core writes names in camel case.</summary>

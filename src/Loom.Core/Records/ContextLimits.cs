@@ -3,35 +3,53 @@ using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
 /// <summary>
-/// The code of a JsonSerializerContext sets each <c>init</c> property, also one that the JSON lacks. So an older record
-/// would get 0 or null in place of the property's default (findings/json-context-init-default.sh).
+/// Refuses the types for which a JsonSerializerContext reads a stored record wrongly. The test of a value cannot find
+/// these, because that record was written by another version or another process. The context's code sets each
+/// <c>init</c> property, also one that the JSON lacks, so an older record would get 0 or null in place of the
+/// property's default (findings/json-context-init-default.sh). And it skips a private setter, so a stored 100 would be
+/// read as 0, which an update would then write back.
 /// </summary>
-internal static class LostDefaults
+internal static class ContextLimits
 {
-    /// <exception cref="NotSupportedException">The type, or one in it, has such a property with a default.</exception>
+    /// <exception cref="NotSupportedException">The type, or one in it, has such a property.</exception>
     public static void Require(JsonTypeInfo type, HashSet<Type> seen)
     {
-        if (type.Kind == JsonTypeInfoKind.None || !seen.Add(type.Type))
+        if (
+            type.Kind == JsonTypeInfoKind.None
+            || type.Options.TypeInfoResolver is StateResolver
+            || !seen.Add(type.Type)
+        )
         {
             return;
         }
 
         if (type.Properties.FirstOrDefault(member => LosesDefault(member, type)) is { } lost)
         {
-            throw LostMembers.Refuse(
-                $"A JsonSerializerContext ignores the default of {type.Type.Name}.{JsonShape.NameOf(lost)} in a record that lacks this property",
+            throw ValueErrors.Refuse(
+                $"A JsonSerializerContext ignores the default of {type.Type.Name}.{JsonFaults.NameOf(lost)} in a record that lacks this property",
                 "Replace its init with set, or make it a constructor parameter with that default."
+            );
+        }
+
+        if (type.Properties.FirstOrDefault(member => HasSkippedSetter(member, type)) is { } skipped)
+        {
+            throw ValueErrors.Refuse(
+                $"A JsonSerializerContext would store {type.Type.Name}.{JsonFaults.NameOf(skipped)} and not read it back, because its setter is not public",
+                "Give it a public setter, or a parameter in a [JsonConstructor]. Only if it need not be stored, mark it with [JsonIgnore]."
             );
         }
 
         Type?[] inner =
         [
             Nullable.GetUnderlyingType(type.Type) ?? type.ElementType,
-            .. type.Properties.Where(member => JsonShape.IsNested(member, type)).Select(member => member.PropertyType),
+            .. type
+                .Properties.Where(member => KnownMembers.IsNested(member, type))
+                .Select(member => member.PropertyType),
             .. type.PolymorphismOptions?.DerivedTypes.Select(named => named.DerivedType) ?? [],
         ];
         foreach (Type one in inner.OfType<Type>())
@@ -42,6 +60,15 @@ internal static class LostDefaults
             }
         }
     }
+
+    private static bool HasSkippedSetter(JsonPropertyInfo member, JsonTypeInfo owner) =>
+        member.Get is not null
+        && !owner.Type.IsAbstract
+        && !JsonFaults.IsReadBack(member, owner)
+        && Array.Exists(StateField.Of(owner.Type), field =>
+            field is { IsAutomatic: true, IsIgnored: false, Property.CanWrite: true }
+            && field.Name == JsonFaults.NameOf(member)
+        );
 
     /// <summary>Only a new object shows a default. If none can be made, the property may have one.</summary>
     [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "The getter boxes this struct, so it exists.")]

@@ -1,0 +1,52 @@
+using System.Runtime.Serialization;
+using Loom.Store.Values;
+using MessagePack;
+
+namespace Loom.Store.Records;
+
+/// <summary>The serializer for MessagePack. It reads each value back, and refuses one that differs.</summary>
+internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options, MessagePackSerializerOptions strict)
+    : ValueFormat(typeof(T)),
+        ILoomSerializer<T>,
+        IKeepsUnknown,
+        ITestsItself
+{
+    public override string IgnoreAttribute => "[IgnoreDataMember]";
+
+    public override string FixOfMember =>
+        "MessagePack sets only public members. Give it a public getter, and a public setter or a parameter in the constructor, which must not change the value. Or use the default JSON, which stores private members too.";
+
+    public override string FixOfDerived(string baseType, string derived) =>
+        $"Make {baseType} abstract, and mark it with MessagePack's [Union(0, typeof({derived}))].";
+
+    public override bool Ignores(StateField field) =>
+        field.IsIgnored
+        || field.Find<IgnoreDataMemberAttribute>() is not null
+        || field.Find<IgnoreMemberAttribute>() is not null;
+
+    public byte[] Serialize(T value) =>
+        value is null ? MessagePackSerializer.Serialize(value, options) : WriteTested(value);
+
+    public T Deserialize(ReadOnlyMemory<byte> bytes) =>
+        MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");
+
+    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next)
+    {
+        try
+        {
+            _ = MessagePackSerializer.Deserialize<T>(stored, strict);
+            return next;
+        }
+        catch (MessagePackSerializationException wrapped)
+        {
+            // MessagePack has rare names of its own, as for a hidden member. A type that writes the same bytes lacks none.
+            return Write(Serializers.Read(this, key, stored)!).AsSpan().SequenceEqual(stored.Span)
+                ? next
+                : throw TypedErrors.CannotKeep(key, wrapped.GetBaseException().Message, "MessagePack");
+        }
+    }
+
+    protected override byte[] Write(object value) => MessagePackSerializer.Serialize((T)value, options);
+
+    protected override object? Read(byte[] bytes) => MessagePackSerializer.Deserialize<T>(bytes, options);
+}

@@ -1,0 +1,73 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Text.Json.Serialization;
+
+namespace Loom.Store.Values;
+
+/// <summary>What the constructors of a type say about its members: which are required, and which have a default.</summary>
+[RequiresUnreferencedCode(StateContract.Reflects)]
+internal sealed class Constructors
+{
+    /// <summary>The constructors that the application calls: the marked one, else the public ones, else all.</summary>
+    private readonly ConstructorInfo[] usual;
+
+    public Constructors(Type type)
+    {
+        // The copy constructor of a record runs no initializers.
+        ConstructorInfo[] all =
+        [
+            .. type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+                .Where(one => one.GetParameters() is not [{ } only] || only.ParameterType != type),
+        ];
+        ConstructorInfo[] withParameters = Array.FindAll(all, one => one.GetParameters().Length > 0);
+        Marked = Array.Find(withParameters, one => one.IsDefined(typeof(JsonConstructorAttribute)));
+        HasParameterless = Marked is null && withParameters.Length < all.Length;
+        usual =
+            Marked is not null ? [Marked]
+            : Array.Exists(withParameters, one => one.IsPublic) ? Array.FindAll(withParameters, one => one.IsPublic)
+            : withParameters;
+
+        StateField[] fields = StateField.Of(type);
+        Closest = usual.MaxBy(one =>
+            one.GetParameters()
+                .Sum(parameter => Array.Exists(fields, field => Binds(parameter, field.BareName)) ? 1 : -1)
+        );
+    }
+
+    /// <summary>The constructor with parameters that the application wants each read to run, or null.</summary>
+    public ConstructorInfo? Marked { get; }
+
+    /// <summary>Whether a read begins with a parameterless constructor, which may be private.</summary>
+    public bool HasParameterless { get; }
+
+    /// <summary>The constructor whose parameters fit the fields best, or null if none has parameters.</summary>
+    public ConstructorInfo? Closest { get; }
+
+    public static bool Binds(ParameterInfo parameter, string member) =>
+        member.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>The default of a parameter as a value of its type, or null if it has none.</summary>
+    public static object? DefaultOf(ParameterInfo parameter)
+    {
+        Type type = Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType;
+        return parameter is not { HasDefaultValue: true, DefaultValue: { } value } ? null
+            : type.IsEnum ? Enum.ToObject(type, value)
+            : value;
+    }
+
+    /// <summary>Whether no object can be made without a value for a field. An option of F# can always be left out.</summary>
+    public bool Require(StateField field) =>
+        !HasParameterless
+        && usual.Length > 0
+        && TypeFacts.OptionalOf(field.Field.FieldType) == Nullable.GetUnderlyingType(field.Field.FieldType)
+        && Array.TrueForAll(usual, one =>
+            Array.Exists(one.GetParameters(), parameter => !parameter.IsOptional && Binds(parameter, field.BareName))
+        );
+
+    /// <summary>The parameter with the name of a field, if possible one that has a default. Null if there is none.</summary>
+    public ParameterInfo? ParameterOf(StateField field) =>
+        usual
+            .SelectMany(one => one.GetParameters())
+            .Where(parameter => Binds(parameter, field.BareName))
+            .MaxBy(parameter => parameter.HasDefaultValue);
+}

@@ -1,0 +1,54 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Loom.Store.Values;
+
+/// <summary>System.Text.Json, for the test of a value.</summary>
+/// <param name="writtenAs">The metadata that writes a value.</param>
+/// <param name="readAs">The metadata that reads it back. It differs only for a plain key whose value is passed as an object.</param>
+/// <param name="isPlain">Tells which values need no test (<see cref="PlainValues"/>). Null if all of them do.</param>
+internal sealed class JsonFormat(JsonTypeInfo writtenAs, JsonTypeInfo readAs, Func<object, bool>? isPlain = null)
+    : ValueFormat(readAs.Type)
+{
+    public override string FixOfMember =>
+        readAs.Options.TypeInfoResolver is StateResolver
+            ? "Let no converter, callback or ignore condition change it. If Loom cannot store it, as a lock or a Lazy, set it in an initializer or in a parameterless constructor, which may be private."
+            : "A JsonSerializerContext sets only public members. Give it a public getter, and a public setter or a parameter in a [JsonConstructor], which must not change the value. A public field needs IncludeFields.";
+
+    public override string FixOfType =>
+        "Give the member a [JsonConverter], or keep its value in a string or in a type of your own. A tuple needs IncludeFields.";
+
+    public override string FixOfDerived(string baseType, string derived) =>
+        $"Mark {baseType} with [JsonDerivedType(typeof({derived}), \"name\")].";
+
+    public override bool HasConverter(Type type) =>
+        readAs.Options.TryGetTypeInfo(type, out JsonTypeInfo? info) && info.Kind == JsonTypeInfoKind.None;
+
+    /// <summary>The writer puts U+FFFD in the place of half a surrogate pair, so bytes with that character are tested.</summary>
+    public override bool IsCertain(object value, byte[] bytes) =>
+        isPlain is not null
+        && isPlain(value)
+        && bytes.AsSpan().IndexOf("\\uFFFD"u8) < 0
+        && bytes.AsSpan().IndexOf("\uFFFD"u8) < 0;
+
+    /// <summary>Reads JSON, and leaves nothing behind on this thread if that fails.</summary>
+    public static object? Read(ReadOnlySpan<byte> json, JsonTypeInfo type)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(json, type);
+        }
+        catch
+        {
+            ReadMembers.Clear();
+            throw;
+        }
+    }
+
+    protected override byte[] Write(object value) => JsonSerializer.SerializeToUtf8Bytes(value, writtenAs);
+
+    protected override object? Read(byte[] bytes) => Read(bytes, readAs);
+
+    protected override Loss Explain(object value, Exception exception) =>
+        JsonFaults.Locate(readAs, value, exception, []);
+}

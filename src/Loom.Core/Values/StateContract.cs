@@ -1,0 +1,257 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Loom.Store.Values;
+
+/// <summary>
+/// Makes System.Text.Json store the fields of an object, as EF Core does, each under the name of its property. A read
+/// sets those fields directly, so no setter and no constructor with parameters changes or rejects what was stored.
+/// </summary>
+[RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
+internal sealed class StateContract
+{
+    public const string Reflects = "It uses reflection on the types of the application.";
+
+    private readonly JsonTypeInfo type;
+    private readonly Constructors constructors;
+    private readonly Dictionary<JsonPropertyInfo, StoredMember> members = [];
+
+    private StateContract(JsonTypeInfo type)
+    {
+        this.type = type;
+        constructors = new(type.Type);
+    }
+
+    /// <summary>The modifier for a <see cref="DefaultJsonTypeInfoResolver"/>.</summary>
+    public static void Apply(JsonTypeInfo type)
+    {
+        if (Covers(type))
+        {
+            new StateContract(type).Apply();
+        }
+    }
+
+    /// <summary>Whether a type is stored by its fields. Collections, converters and the runtime's types keep their own JSON.</summary>
+    public static bool Covers(JsonTypeInfo type) =>
+        type is { Kind: JsonTypeInfoKind.Object, Type.IsAbstract: false }
+        && !TypeFacts.IsOfRuntime(type.Type)
+        && !Array.Exists(StateField.Of(type.Type), field => TypeFacts.IsOfRuntime(field.Field.DeclaringType!));
+
+    /// <summary>
+    /// Whether a field is written. Private locks, delegates and lazy values are not, because JSON cannot hold them. Unlike
+    /// ignored fields they are still compared, so a read must make them again.
+    /// </summary>
+    public static bool IsStored(StateField field)
+    {
+        Type held = field.Field.FieldType;
+        bool isShown =
+            field.Field.IsPublic
+            || field.Field.IsDefined(typeof(JsonIncludeAttribute))
+            || (
+                field.IsShownByProperty
+                && field.Property.PropertyType == held
+                && field.Property.GetMethod is { IsPublic: true }
+            );
+        bool isNoData =
+            (held == typeof(object) && !isShown)
+            || held.IsSubclassOf(typeof(Delegate))
+            || TypeFacts.IsLock(held)
+            || TypeFacts.Is(held, typeof(Lazy<>));
+        return !field.IsIgnored && !field.IsHashCode && !isNoData;
+    }
+
+    private static bool IsGenerated(MethodInfo? accessor) =>
+        accessor?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
+
+    private static bool HasJsonAttribute(JsonPropertyInfo member) =>
+        member.AttributeProvider?.IsDefined(typeof(JsonAttribute), inherit: false) == true;
+
+    private static bool IsMarkedRequired(JsonPropertyInfo member) =>
+        member is { IsRequired: true, AttributeProvider: MemberInfo source }
+        && (source.IsDefined(typeof(RequiredMemberAttribute)) || source.IsDefined(typeof(JsonRequiredAttribute)));
+
+    private void Apply()
+    {
+        // The field of an automatic property has the first right to its name.
+        foreach (
+            StateField field in StateField.Of(type.Type).OrderByDescending(one => one.IsAutomatic || one.Field.IsPublic)
+        )
+        {
+            if (IsStored(field))
+            {
+                Store(field);
+            }
+            else if (
+                field.IsShownByProperty
+                && field.Property.PropertyType == field.Field.FieldType
+                && FindUnclaimed(field.Property) is { } shown
+            )
+            {
+                type.Properties.Remove(shown);
+            }
+        }
+
+        foreach (JsonPropertyInfo member in type.Properties.Except(members.Keys).ToArray())
+        {
+            KeepOrDrop(member);
+        }
+
+        Type made = type.Type;
+        if (!constructors.HasParameterless)
+        {
+            type.CreateObject = () => RuntimeHelpers.GetUninitializedObject(made);
+        }
+        else if (type.CreateObject is null)
+        {
+            type.CreateObject = () => Activator.CreateInstance(made, nonPublic: true)!;
+        }
+
+        ObjectBuilder builder = new(made, constructors, [.. members.Values]);
+        if (builder.IsNeeded)
+        {
+            ReadThrough(builder);
+        }
+    }
+
+    private JsonPropertyInfo? FindUnclaimed(MemberInfo? source) =>
+        source is null
+            ? null
+            : type.Properties.FirstOrDefault(member =>
+                member.AttributeProvider is MemberInfo own
+                && own.HasSameMetadataDefinitionAs(source)
+                && !members.ContainsKey(member)
+            );
+
+    private void Store(StateField field)
+    {
+        FieldInfo state = field.Field;
+        JsonPropertyInfo? found = FindUnclaimed(state) ?? FindUnclaimed(field.Property);
+        bool isMarkedRequired = found is not null && IsMarkedRequired(found);
+        JsonPropertyInfo member =
+            found is not null
+            && found.PropertyType == state.FieldType
+            && !StateField.IsMarkedIgnored((MemberInfo)found.AttributeProvider!)
+                ? found
+                : Replace(found, field);
+
+        // The serializer's own accessors are faster, and right wherever the compiler has written the property.
+        PropertyInfo? automatic =
+            field.IsAutomatic && field.Property?.DeclaringType == state.DeclaringType ? field.Property : null;
+        if (member.Get is null || !(state.IsPublic || IsGenerated(automatic?.GetMethod)))
+        {
+            member.Get = state.GetValue;
+        }
+
+        if (member.Set is null || !(state.IsPublic || IsGenerated(automatic?.SetMethod)))
+        {
+            member.Set = state.SetValue;
+        }
+
+        member.IsRequired = isMarkedRequired || (IsAlwaysWritten(member) && IsRequired(field));
+        members.Add(member, new(field.BareName, field, member.Set) { IsRequired = member.IsRequired });
+    }
+
+    private bool IsAlwaysWritten(JsonPropertyInfo member) =>
+        member is { ShouldSerialize: null, IsExtensionData: false }
+        && type.Options.DefaultIgnoreCondition == JsonIgnoreCondition.Never;
+
+    /// <summary>
+    /// The private field of a struct is required, because a library may rename it. Without it, each stored
+    /// <c>Instant</c> would be read as 1970.
+    /// </summary>
+    private bool IsRequired(StateField field) =>
+        (type.Options.RespectRequiredConstructorParameters && constructors.Require(field))
+        || (
+            type.Type.IsValueType
+            && !field.Field.IsPublic
+            && !field.IsAutomatic
+            && !constructors.HasParameterless
+            && constructors.ParameterOf(field) is not { HasDefaultValue: true }
+        );
+
+    /// <summary>Makes the member for a field that has no property, or one of another type, as a list behind an interface.</summary>
+    private JsonPropertyInfo Replace(JsonPropertyInfo? old, StateField field)
+    {
+        int place = old is null ? type.Properties.Count : type.Properties.IndexOf(old);
+        if (old is not null)
+        {
+            type.Properties.RemoveAt(place);
+        }
+
+        Type held = field.Field.FieldType;
+        JsonPropertyInfo member = type.CreateJsonPropertyInfo(held, old?.Name ?? FreeNameOf(field));
+        member.AttributeProvider = (MemberInfo?)field.Property ?? field.Field;
+        member.Order = old?.Order ?? 0;
+        JsonConverterAttribute? named = field.Field.GetCustomAttribute<JsonConverterAttribute>()
+            ?? (field.Property?.PropertyType == held ? field.Find<JsonConverterAttribute>() : null);
+        member.CustomConverter = named?.ConverterType is { } converter
+            ? (JsonConverter?)Activator.CreateInstance(converter)
+            : named?.CreateConverter(held);
+        type.Properties.Insert(place, member);
+        return member;
+    }
+
+    /// <summary><c>_buyerId</c> is stored as <c>BuyerId</c>, so that its name stays if it gets a property later.</summary>
+    private string FreeNameOf(StateField field)
+    {
+        if (field.Find<JsonPropertyNameAttribute>() is { } named)
+        {
+            return named.Name;
+        }
+
+        string usual = char.ToUpperInvariant(field.BareName[0]) + field.BareName[1..];
+        string name = type.Options.PropertyNamingPolicy?.ConvertName(usual) ?? usual;
+        return type.Properties.Any(member => member.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            ? $"{TypeFacts.NameOf(field.Field.DeclaringType!)}.{name}"
+            : name;
+    }
+
+    /// <summary>
+    /// For a property that stores no field. A computed scalar is written for people who read the JSON. Other computed
+    /// values are not, because they repeat the state, and may never end, as in <c>Money Negated</c>.
+    /// </summary>
+    private void KeepOrDrop(JsonPropertyInfo member)
+    {
+        string name = JsonFaults.NameOf(member);
+        bool isArgument =
+            constructors.Marked?.GetParameters().Any(parameter => Constructors.Binds(parameter, name)) == true;
+        if (member.AttributeProvider is MemberInfo source && StateField.IsMarkedIgnored(source))
+        {
+            type.Properties.Remove(member);
+        }
+        else if (member.Set is not null || isArgument)
+        {
+            member.IsRequired = member.IsRequired && (isArgument || IsMarkedRequired(member));
+            members.Add(member, new(name, null, member.Set) { IsRequired = member.IsRequired });
+        }
+        else if (TypeFacts.IsScalar(member.PropertyType) || HasJsonAttribute(member))
+        {
+            member.IsRequired = false;
+        }
+        else
+        {
+            type.Properties.Remove(member);
+        }
+    }
+
+    /// <summary>Collects the values of an object while it is read, and lets the builder set them at its end.</summary>
+    private void ReadThrough(ObjectBuilder builder)
+    {
+        foreach ((JsonPropertyInfo member, StoredMember stored) in members)
+        {
+            // The serializer asks for the dictionary of extension data again while it reads.
+            Action<object, object?>? atOnce = member.IsExtensionData ? stored.Set : null;
+            member.Set = (target, value) =>
+            {
+                atOnce?.Invoke(target, value);
+                ReadMembers.Add(stored, value);
+            };
+        }
+
+        type.OnDeserializing = ReadMembers.Begin + type.OnDeserializing;
+        type.OnDeserialized = builder.Finish + type.OnDeserialized;
+    }
+}

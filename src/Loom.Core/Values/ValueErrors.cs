@@ -1,0 +1,69 @@
+namespace Loom.Store.Values;
+
+/// <summary>The refusals of values. They never show a value, because it may be a secret. Tests follow each advice.</summary>
+internal static class ValueErrors
+{
+    public static NotSupportedException Refuse(string loss, string fix, Exception? cause = null) =>
+        new($"{loss.TrimEnd('.')}. Nothing was applied. {fix}", cause);
+
+    public static NotSupportedException Refuse(Loss loss, ValueFormat format)
+    {
+        string place = TypeFacts.NameOf(format.Declared) + loss.Path;
+        if (loss.Kind == LossKind.NoMetadata)
+        {
+            return Refuse(
+                $"Loom cannot test whether {place} would come back, because this native program has no metadata of fields",
+                "Add <IlcTrimMetadata>false</IlcTrimMetadata> to the properties of its project, and publish it again."
+            );
+        }
+
+        string fix = FixOf(loss, format);
+        if (loss.Member is { } member && loss.Kind is not (LossKind.BrokenText or LossKind.HashCode))
+        {
+            fix +=
+                $" Only if {member} need not be stored, like a cache or pending events, mark it with {format.IgnoreAttribute}.";
+        }
+
+        return Refuse($"{place} would not come back as it was put: {ReasonOf(loss)}", fix, loss.Cause);
+    }
+
+    private static string ReasonOf(Loss loss)
+    {
+        string actual = TypeFacts.NameOf(loss.Actual);
+        return loss.Kind switch
+        {
+            LossKind.OtherType => $"it is declared as {TypeFacts.NameOf(loss.Declared)} and holds a {actual}",
+            LossKind.Collection => $"a {actual} is not read back with the same elements in the same order",
+            LossKind.Comparer => $"the comparer of its {actual} would be lost",
+            LossKind.BesideElements => "only the elements of a collection are stored",
+            LossKind.Key => "JSON cannot use its keys as names",
+            LossKind.HashCode => "a hash code is not stored, because it may differ between processes",
+            LossKind.BrokenText => "its text has half of a surrogate pair, as after a cut through an emoji",
+            LossKind.Cycle => "it refers to an object that holds it",
+            _ when loss.Cause is { } cause => cause.GetBaseException().Message,
+            LossKind.NoFormat => $"the serializer does not keep the state of a {actual}",
+            _ => "it is read back with another value",
+        };
+    }
+
+    private static string FixOf(Loss loss, ValueFormat format) =>
+        loss.Kind switch
+        {
+            LossKind.OtherType when loss.Declared == typeof(object) =>
+                "Loom stores no names of types, so declare it with its real type. For any JSON, use JsonElement or JsonNode.",
+            LossKind.OtherType when TypeFacts.IsOfRuntime(TypeFacts.OptionalOf(loss.Declared) ?? loss.Declared) =>
+                "Declare it with its real type.",
+            LossKind.OtherType => format.FixOfDerived(TypeFacts.NameOf(loss.Declared), TypeFacts.NameOf(loss.Actual)),
+            LossKind.Collection => "Keep the elements in a List, an array, a HashSet or a Dictionary.",
+            LossKind.Comparer =>
+                "Declare it as a class that sets the comparer, such as: class Tags() : HashSet<string>(StringComparer.OrdinalIgnoreCase).",
+            LossKind.BesideElements => "Keep the collection in a member of a class that is no collection itself.",
+            LossKind.Key => "Use strings, numbers or GUIDs as keys, or keep the entries in a List.",
+            LossKind.HashCode => "Remove the field, and compute the hash code in GetHashCode.",
+            LossKind.BrokenText => "Cut text only between whole characters, or store it as bytes.",
+            LossKind.Cycle => "Keep the id of that object in its place.",
+            LossKind.NoFormat => format.FixOfType,
+            LossKind.Throws => "Correct what throws.",
+            _ => format.FixOfMember,
+        };
+}

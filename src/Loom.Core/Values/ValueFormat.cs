@@ -1,0 +1,109 @@
+namespace Loom.Store.Values;
+
+/// <summary>
+/// A serializer as the test of a value sees it. The test reads the written bytes back, and compares the copy with the
+/// value. So it needs no knowledge of what a serializer can do, and a fault that only some values have is found too.
+/// </summary>
+/// <param name="declared">The type as which values are read.</param>
+internal abstract class ValueFormat(Type declared)
+{
+    /// <summary>
+    /// Whether even plain values are read back. A store of Loom.Testing sets this for its process, because a serializer
+    /// does not know its store. It changes no result unless <see cref="PlainValues"/> has a bug.
+    /// </summary>
+    public static bool ReadsAllBack { get; set; }
+
+    public Type Declared => declared;
+
+    /// <summary>The attribute that takes a member out of a record, for messages.</summary>
+    public virtual string IgnoreAttribute => "[JsonIgnore]";
+
+    /// <summary>The advice for a member that comes back with another value.</summary>
+    public virtual string FixOfMember => "Let your serializer write it and set it again.";
+
+    /// <summary>The advice for a type of the runtime whose state is lost.</summary>
+    public virtual string FixOfType => "Keep its value in a string, or in a type of your own.";
+
+    /// <summary>The advice for a derived value in a member of its base type.</summary>
+    public virtual string FixOfDerived(string baseType, string derived) =>
+        $"Let your serializer read a {derived} back.";
+
+    /// <summary>Whether a field is no part of a record in this format.</summary>
+    public virtual bool Ignores(StateField field) => field.IsIgnored;
+
+    /// <summary>Whether code of the application writes a type. If so, the type's own <c>Equals</c> may accept a copy.</summary>
+    public virtual bool HasConverter(Type type) => false;
+
+    /// <summary>Whether a value is certain to come back from these bytes, so that the test can be left out.</summary>
+    public virtual bool IsCertain(object value, byte[] bytes) => false;
+
+    /// <summary>Serializes a value and tests it.</summary>
+    /// <exception cref="NotSupportedException">The value would not come back. The message names the member.</exception>
+    public byte[] WriteTested(object value)
+    {
+        byte[] bytes;
+        try
+        {
+            bytes = Write(value);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            throw ValueErrors.Refuse(Explain(value, exception), this);
+        }
+
+        if (ReadsAllBack || !IsCertain(value, bytes))
+        {
+            Test(value, bytes);
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Reads the bytes of a value back, and compares the copy with it.</summary>
+    /// <exception cref="NotSupportedException">The copy differs, or cannot be read. The message names the member.</exception>
+    public void Test(object value, byte[] bytes)
+    {
+        Loss? loss;
+        try
+        {
+            object? copy = Read(bytes);
+            loss = StateComparer.Compare(this, value, copy);
+            if (loss is not null && copy is not null && TryFillCaches(copy))
+            {
+                loss = StateComparer.Compare(this, value, copy);
+            }
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            loss = Explain(value, exception);
+        }
+
+        if (loss is not null)
+        {
+            throw ValueErrors.Refuse(loss, this);
+        }
+    }
+
+    protected abstract byte[] Write(object value);
+
+    protected abstract object? Read(byte[] bytes);
+
+    /// <summary>Finds the part of a value for which writing or reading has thrown, as far as the format can.</summary>
+    protected virtual Loss Explain(object value, Exception exception) =>
+        new(LossKind.Throws, declared, value.GetType()) { Cause = exception };
+
+    /// <summary>Writing the value has called its getters, which may have filled caches. This does the same to the copy.</summary>
+    private bool TryFillCaches(object copy)
+    {
+        try
+        {
+            _ = Write(copy);
+            return true;
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            // A getter has tripped over the lost state. The difference says more than its exception.
+            return false;
+        }
+    }
+}
