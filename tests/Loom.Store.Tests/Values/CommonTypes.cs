@@ -52,7 +52,10 @@ internal static partial class CommonTypes
         ByFields("class with a private setter", Wallet.With(100), wallet => wallet.Balance),
         ByFields("class with a field and no getter", new Secret().Keep("x"), secret => secret.Tell()),
         ByFields("class whose constructor changes a value", new Login("pw"), login => login.Password),
-        Both("class with a cache and pending events", new Cached { Side = 3 }.Touch(), cached => cached.Area),
+        Both("class with a cache and pending events", new Cached { Side = 3 }.Touch(), cached =>
+            (cached.Area, cached.Events is null)
+        ),
+        Both("class with an ignored field", new Counted().Count(), counted => counted.Name),
         Both("flags", FileShare.Read | FileShare.Delete, flags => flags),
         Both("text", "Zoë 😀 \0 \uFFFD", text => text),
         Neither("text cut through an emoji", "a😀"[..2], text => (int)text[1]),
@@ -216,6 +219,20 @@ internal static partial class CommonTypes
         }
     }
 
+    public sealed class Counted
+    {
+        [JsonIgnore]
+        private int uses;
+
+        public string Name { get; set; } = "a";
+
+        public Counted Count()
+        {
+            uses++;
+            return this;
+        }
+    }
+
     public class Animal
     {
         public string Name { get; set; } = "";
@@ -245,6 +262,7 @@ internal static partial class CommonTypes
     [JsonSerializable(typeof(Box<Secret>))]
     [JsonSerializable(typeof(Box<Login>))]
     [JsonSerializable(typeof(Box<Cached>))]
+    [JsonSerializable(typeof(Box<Counted>))]
     [JsonSerializable(typeof(Box<FileShare>))]
     [JsonSerializable(typeof(Box<string>))]
     [JsonSerializable(typeof(Box<Uri>))]
