@@ -133,9 +133,12 @@ public sealed class LoomClient : ILoomStore
         ArgumentNullException.ThrowIfNull(put);
         TransactionReads.ThrowIfInside(this);
         ThrowIf(OperationChecks.Check(put));
-        WriteResponse response = await calls
-            .WriteAsync(new StoreWrite { Put = ClientTranslation.Request(put) }, cancellationToken)
-            .ConfigureAwait(false);
+        StoreWrite write = new()
+        {
+            Put = ClientTranslation.Request(put),
+            IndexedValues = { ClientTranslation.IndexedValuesOf([put]) },
+        };
+        WriteResponse response = await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false);
         return ClientTranslation.Result(response.Put, new Revision(response.Revision), response.Deduplicated);
     }
 
@@ -163,7 +166,7 @@ public sealed class LoomClient : ILoomStore
     )
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        ThrowIf(OperationChecks.CheckForm(transaction, OperationLimits.OfLog));
+        ThrowIf(OperationChecks.CheckForm(transaction));
         if (!transaction.IsReadOnly)
         {
             TransactionReads.ThrowIfInside(this);
@@ -173,6 +176,8 @@ public sealed class LoomClient : ILoomStore
                 MaxBytes = transaction.MaxBytes,
                 Adds = transaction.Success is [PutOperation { Adds: true }],
                 Losses = transaction.Losses,
+                RunMilliseconds = transaction.RunMilliseconds,
+                IndexedValues = { ClientTranslation.IndexedValuesOf(transaction.Puts()) },
             };
             WriteResponse written = await calls
                 .WriteAsync(write, cancellationToken, transaction.History)
@@ -314,7 +319,7 @@ public sealed class LoomClient : ILoomStore
         ClientHistory history = query.History as ClientHistory ?? calls.Core.Servers.History;
         return query.From.Number == 0
             ? WatchAfterAsync(calls.BeginWatchAsync(history, cancellationToken), request, history, cancellationToken)
-            : Watch(request, history).ReadAsync(cancellationToken);
+            : Watch(request, history).ReadAsync(query.IncludeBookmarks, cancellationToken);
     }
 
     /// <summary>
@@ -363,7 +368,7 @@ public sealed class LoomClient : ILoomStore
     )
     {
         request.StartRevision = (await now.WaitAsync(token).ConfigureAwait(false)).Next.Number;
-        await foreach (WatchBatch batch in Watch(request, history).ReadAsync(token).ConfigureAwait(false))
+        await foreach (WatchBatch batch in Watch(request, history).ReadAsync(showsBookmarks: false, token).ConfigureAwait(false))
         {
             yield return batch;
         }

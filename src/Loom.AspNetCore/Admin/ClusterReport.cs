@@ -1,5 +1,7 @@
+using Loom.AspNetCore.Records;
 using Loom.Jobs;
 using Loom.Store.Inspection;
+using Loom.Store.Subscriptions;
 
 namespace Loom.AspNetCore.Admin;
 
@@ -21,8 +23,17 @@ internal sealed record ClusterReport
     /// <summary>Every member of the configuration, whether it responded or not.</summary>
     public IReadOnlyList<ExaminedMember> Members { get; set; } = [];
 
+    /// <summary>The indexes that need attention, on the replica of the asked member.</summary>
+    public IReadOnlyList<IndexReport> Indexes { get; set; } = [];
+
+    /// <summary>The search for maps has stopped at its limit, so <see cref="Indexes"/> may lack some.</summary>
+    public bool HasUnseenMaps { get; set; }
+
     /// <summary>The first queues by name, on the replica of the asked member.</summary>
     public IReadOnlyList<QueueReport> Queues { get; set; } = [];
+
+    /// <summary>The subscriptions on the replica of the asked member.</summary>
+    public IReadOnlyList<SubscriptionReport> Subscriptions { get; set; } = [];
 }
 
 /// <summary>A member as the configuration has it, and its responses.</summary>

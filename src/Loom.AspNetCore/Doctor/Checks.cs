@@ -281,6 +281,13 @@ internal static class Checks
         "Keep less history: loom config set history 1h. Or raise the quota: loom config set quota SIZE."
     );
 
+    public static readonly Check LeasesNearLimit = Add(
+        "leases-near-limit",
+        "The leases are near their limit",
+        "Puts with a time to live are refused at 450,000 leases, and other grants at 500,000. One user may have only as many as are still free, so half of that. The finding comes at 80 percent, and is critical when puts are refused. Locks and job workers have a reserve.",
+        "Look for a client that grants a lease for each key, or never revokes its leases: loom lease list. Revoke those, or delete keys with a time to live that you do not need."
+    );
+
     public static readonly Check HistoryLarge = Add(
         "history-large",
         "History is most of the data",
@@ -386,6 +393,34 @@ internal static class Checks
         "Spread the voters over three datacenters. Compare layouts with: loom plan."
     );
 
+    public static readonly Check IndexNotBuilt = Add(
+        "index-not-built",
+        "An index is not built",
+        "Queries of this index fail or wait, because some records may lack their entries. It is a note for the first ten minutes in which the doctor sees it, if an application runs that has declared the map.",
+        "Read why the last build failed: loom map indexes MAP. Start the version of the application that has the index, and it builds the index. If no application needs the index any more, run: loom map drop-index MAP INDEX."
+    );
+
+    public static readonly Check RecordsPending = Add(
+        "records-pending",
+        "Records are not indexed yet",
+        "An operator or another version of the application has written these records, and only an application that has the index can index them. Until then its queries are slower, and a search from the command line is incomplete. It is a note for the first ten minutes in which the doctor sees it, if an application runs that has declared the map.",
+        "List the records: loom map indexes MAP. Start the version of the application that has the index. If it runs, look in its log for a record that it cannot read, and correct that record with loom map put. If no application needs the index any more, run: loom map drop-index MAP INDEX."
+    );
+
+    public static readonly Check IndexDuplicates = Add(
+        "index-duplicates",
+        "Records share a value of a unique index",
+        "They were written before the index existed, or by a correction or an import, for which the node cannot check uniqueness. A query for that value returns all of them.",
+        "List the records: loom map indexes MAP. Keep one record for each value, and change the others with loom map put, or delete them with loom map del."
+    );
+
+    public static readonly Check MapsNotExamined = Add(
+        "maps-not-examined",
+        "The doctor has not seen all maps",
+        "The doctor finds maps by walking the keys. It stops after 500 maps, or after about 250,000 keys, of which each map counts as 2,000 at most. Indexes beyond that point are not examined.",
+        "See the state of all indexes with: loom map list."
+    );
+
     public static readonly Check JobsDead = Add(
         "jobs-dead",
         "A queue has dead jobs",
@@ -405,6 +440,20 @@ internal static class Checks
         "A queue is paused",
         "No worker begins a job of the queue. New jobs are still taken in, and use the quota.",
         "When the reason for the pause is gone, run: loom jobs resume QUEUE."
+    );
+
+    public static readonly Check SubscriptionBehind = Add(
+        "subscription-behind",
+        "A subscription is behind",
+        "A change of its map has waited for five minutes. The handler fails or is too slow, so the target shows old data.",
+        "Read the log of the application, and check the target. If the error names a record that cannot be read, correct or delete that record. The subscription then continues by itself."
+    );
+
+    public static readonly Check SubscriptionStopped = Add(
+        "subscription-stopped",
+        "No process runs a subscription",
+        "Its target gets no changes. The store holds history for it, by default for 24 hours. After that it begins with a new copy.",
+        "Start the application that has the subscription. If it is no longer needed, delete it: loom del loom/subscriptions/MAP/NAME/.state"
     );
 
     public static IReadOnlyList<Check> All => Known;

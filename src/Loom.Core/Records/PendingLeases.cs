@@ -28,22 +28,26 @@ internal sealed class PendingLeases
     public async ValueTask<Transaction> AttachAsync(
         ILoomStore store,
         Transaction transaction,
+        int lostLeases,
         Func<LoomException, TimeSpan?>? pauseAfter,
         CancellationToken ct
     )
     {
+        SharedLeases leases = SharedLeases.For(store, lostLeases);
         foreach ((LeaseId placeholder, (string map, TimeSpan timeToLive)) in wanted)
         {
             taken[placeholder] = await Retries
                 .RunAsync(
-                    () => SharedLeases.TakeAsync(store, map, timeToLive, ct),
+                    () => leases.TakeAsync(store, map, timeToLive, LeaseTraits.None, ct),
                     (error, _) => pauseAfter?.Invoke(error),
                     ct
                 )
                 .ConfigureAwait(false);
         }
 
-        return Replace(transaction);
+        return transaction.WithPuts(put =>
+            taken.TryGetValue(put.Lease, out LeaseId lease) ? put with { Lease = lease } : put
+        );
     }
 
     /// <summary>One of the leases was revoked or has ended, so the next run must get new ones.</summary>
@@ -54,19 +58,4 @@ internal sealed class PendingLeases
             SharedLeases.Forget(store, lease);
         }
     }
-
-    private Transaction Replace(Transaction transaction) =>
-        transaction with
-        {
-            Success = [.. transaction.Success.Select(Replace)],
-        };
-
-    private Operation Replace(Operation operation) =>
-        operation switch
-        {
-            PutOperation put => taken.TryGetValue(put.Lease, out LeaseId lease) ? put with { Lease = lease } : put,
-            NestedOperation nested => new NestedOperation(Replace(nested.Transaction)),
-            DeleteOperation or RangeOperation or ConflictOperation => operation,
-            _ => throw new ArgumentException($"unknown operation {operation.GetType().Name}", nameof(operation)),
-        };
 }

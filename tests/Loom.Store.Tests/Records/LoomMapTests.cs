@@ -62,6 +62,7 @@ internal sealed class LoomMapTests
         map.AddIndex("u", number => number, unique: true);
         await map.PutAsync(("x\0", 42, -1, Guid.AllBitsSet, DateTimeOffset.UnixEpoch, DateOnly.MinValue, true), 7);
 
+        const string Listed = "\0\u0016\0\u001400000000000000000007";
         string id = string.Join(
             '\0',
             "x\u0001\u0001",
@@ -74,7 +75,15 @@ internal sealed class LoomMapTests
         );
         Assert.That(
             store.RawKeys(),
-            Is.EqualTo(new[] { $"a/b/i/n/00000000000000000007\0{id}", "a/b/i/u/00000000000000000007\0", $"a/b/r/{id}" })
+            Is.EqualTo(
+                new[]
+                {
+                    $"a/b/i/.entries/{id}\0\uFFFD\0\vn:nf67194c3{Listed}\0\vu:uf67194c3{Listed}",
+                    $"a/b/i/n:nf67194c3/00000000000000000007\0{id}",
+                    $"a/b/i/u:uf67194c3/00000000000000000007\0{id}",
+                    $"a/b/r/{id}",
+                }
+            )
         );
     }
 
@@ -169,7 +178,7 @@ internal sealed class LoomMapTests
     }
 
     [Test]
-    public async Task A_watch_gives_typed_changes_from_its_call_on_and_says_where_to_resume()
+    public async Task A_watch_gives_typed_changes_from_its_call_on()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(1));
@@ -188,9 +197,9 @@ internal sealed class LoomMapTests
         await using IAsyncEnumerator<LoomChange<int, string>> changes = watch.GetAsyncEnumerator();
         LoomChange<int, string>[] expected =
         [
-            new(WatchEventKind.Put, 1, large, null, put, put.Next),
-            new(WatchEventKind.Delete, 1, null, new(1, large, put), both, both),
-            new(WatchEventKind.Put, 2, "b", null, both, both.Next),
+            new(WatchEventKind.Put, 1, large, null, put),
+            new(WatchEventKind.Delete, 1, null, new(1, large, put), both),
+            new(WatchEventKind.Put, 2, "b", null, both),
         ];
         foreach (LoomChange<int, string> change in expected)
         {
