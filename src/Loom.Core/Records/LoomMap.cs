@@ -181,7 +181,7 @@ public partial class LoomMap<
     /// <summary>
     /// Streams the changes of all records, in order, with the promises and errors of
     /// <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/>. A value of another type ends the watch with
-    /// UnreadableRecord.
+    /// UnreadableRecord. If its record has been corrected or deleted since, the watch skips it and delivers that change.
     /// </summary>
     /// <param name="from">The first revision to deliver. By default the watch begins with the next change.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
