@@ -7,8 +7,8 @@ await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder
     .Services.AddLoom(builder.Configuration.GetSection("Loom"))
+    .AddMap<long, Order>("orders")
     .AddSubscription<OrdersToSql>(options => options.TimeToLive = TimeSpan.FromSeconds(5));
-builder.Services.AddSingleton(services => services.GetRequiredService<ILoomStore>().Map<long, Order>("orders"));
 builder.Services.AddSingleton(_ => NpgsqlDataSource.Create(builder.Configuration.GetConnectionString("Reports")!));
 
 WebApplication app = builder.Build();

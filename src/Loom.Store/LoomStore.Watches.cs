@@ -68,9 +68,9 @@ public sealed partial class LoomStore
 
         WatchBookmarks? bookmarks = query.IncludeBookmarks ? new(stream) : null;
         while (
-            await (
-                bookmarks?.WaitToReadAsync(cancellationToken) ?? stream.WaitToReadAsync(cancellationToken)
-            ).ConfigureAwait(false)
+            bookmarks is null
+                ? await stream.WaitToReadAsync(cancellationToken).ConfigureAwait(false)
+                : await bookmarks.WaitToReadAsync(cancellationToken).ConfigureAwait(false)
         )
         {
             if (stream.TryRead(out WatchMessage? message))

@@ -1,5 +1,4 @@
 using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.Store.Subscriptions;
 
@@ -41,7 +40,7 @@ internal sealed class SubscriptionKeys
 
     public string Election => $"{Root}{Map}/{Name}{ElectionSuffix}";
 
-    public byte[] State => KeyText.Bytes($"{Root}{Map}/{Name}{StateSuffix}");
+    public byte[] State => Model.Bytes.Strict.GetBytes($"{Root}{Map}/{Name}{StateSuffix}");
 
     public override string ToString() => $"{Map}/{Name}";
 }

@@ -38,7 +38,7 @@ internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, 
     /// <summary>Since when the oldest change that is not handled has waited, at least. Null: none was known at the save.</summary>
     public DateTimeOffset? BehindSince { get; init; }
 
-    /// <inheritdoc cref="SubscriptionOptions.MaxLag"/>
+    /// <summary>How long the store holds history for it, from the options of the subscription.</summary>
     public TimeSpan MaxLag { get; init; }
 
     /// <summary>What has ended the last term, or null if a batch has succeeded since.</summary>

@@ -1,5 +1,3 @@
-using Loom.Store.Records;
-
 namespace Loom.Store.Subscriptions;
 
 /// <summary>A subscription as one replica sees it. It travels to the doctor as JSON.</summary>
@@ -38,7 +36,7 @@ internal static class SubscriptionSurvey
     public static List<SubscriptionReport> Of(Func<KeyRange, KeyValue?> first, DateTimeOffset now)
     {
         List<SubscriptionReport> found = [];
-        KeyRange rest = KeyText.Prefix(SubscriptionKeys.Root);
+        KeyRange rest = KeyRange.Prefix(SubscriptionKeys.Root);
         string? running = null;
 
         // A subscription takes two reads: the first key of its election, which sorts first, and its state.
@@ -49,13 +47,13 @@ internal static class SubscriptionSurvey
                 break;
             }
 
-            string key = KeyText.Of(pair.Key)[SubscriptionKeys.Root.Length..];
-            rest = Scan.Behind(rest, pair.Key, isDescending: false);
+            string key = System.Text.Encoding.UTF8.GetString(pair.Key.Span)[SubscriptionKeys.Root.Length..];
+            rest = rest with { Start = (byte[])[.. pair.Key.Span, 0] };
             if (key.IndexOf(SubscriptionKeys.ElectionSuffix + "/", StringComparison.Ordinal) is >= 0 and int end)
             {
                 running = key[..end];
                 string election = SubscriptionKeys.Root + running + SubscriptionKeys.ElectionSuffix + "/";
-                rest = rest with { Start = KeyText.Prefix(election).End };
+                rest = rest with { Start = KeyRange.Prefix(election).End };
             }
             else if (
                 key.EndsWith(SubscriptionKeys.StateSuffix, StringComparison.Ordinal)

@@ -63,18 +63,20 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
         List<ReadOnlyMemory<byte>> found = writesState
             ? state.Keys(keys.IndexStates)
             : state.KeysBefore(keys.IndexStates);
-        List<(string Index, string State)> all = found.ConvertAll(key => keys.ReadState(key.Span));
-        HashSet<(string, string)> present = [.. all];
         return
         [
-            .. all.Where(one => one.State == "")
+            .. found
+                .Select(key => keys.ReadState(key.Span))
+                .Where(one => one.State == "")
                 .Distinct()
                 .Select(one => new IndexState(
                     one.Index,
-                    present.Contains((one.Index, MapKeys.Built)),
-                    present.Contains((one.Index, MapKeys.Enforced))
+                    Has(one.Index, MapKeys.Built),
+                    Has(one.Index, MapKeys.Enforced)
                 )),
         ];
+
+        bool Has(string index, string flag) => state.TryGetHead(keys.State(index, flag), out _);
     }
 
     /// <summary>The lists of the records still name its entries. That does no harm, because each entry is looked up.</summary>
