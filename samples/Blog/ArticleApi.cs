@@ -8,7 +8,15 @@ internal sealed record ArticleView(string Slug, string Title, string[] Tags, str
 
 internal sealed record ArticlePage(ArticleView[] Articles, string? Next);
 
-internal sealed class ArticleApi(ILoomStore store, UserApi accounts, Users users, Articles articles, Comments comments, Follows follows, Tags tags)
+internal sealed class ArticleApi(
+    ILoomStore store,
+    UserApi accounts,
+    Users users,
+    Articles articles,
+    Comments comments,
+    Follows follows,
+    Tags tags
+)
 {
     private const int PageSize = 20;
 
@@ -16,7 +24,14 @@ internal sealed class ArticleApi(ILoomStore store, UserApi accounts, Users users
     public async Task<IResult> PublishAsync(Draft draft, string user)
     {
         string slug = draft.Title.ToLowerInvariant().Replace(' ', '-');
-        Article article = new(slug, draft.Title, draft.Body, [.. draft.Tags.Distinct()], await accounts.IdOfAsync(user), store.Time.GetUtcNow());
+        Article article = new(
+            slug,
+            draft.Title,
+            draft.Body,
+            [.. draft.Tags.Distinct()],
+            await accounts.IdOfAsync(user),
+            store.Time.GetUtcNow()
+        );
         long id = await store.NextIdAsync("ids/article");
         try
         {
@@ -70,16 +85,22 @@ internal sealed class ArticleApi(ILoomStore store, UserApi accounts, Users users
 
     public async Task<ArticlePage> FeedAsync(string user, string? cursor)
     {
-        HashSet<long> authors = await follows.WithLeadingParts(await accounts.IdOfAsync(user)).Select(record => record.Key.Author).ToHashSetAsync();
+        HashSet<long> authors = await follows
+            .WithLeadingParts(await accounts.IdOfAsync(user))
+            .Select(record => record.Key.Author)
+            .ToHashSetAsync();
         return await NewestAsync(articles.ByDate.All().Where(article => authors.Contains(article.AuthorId)), cursor);
     }
 
-    public async Task<Dictionary<string, int>> TagsAsync() => await tags.All().ToDictionaryAsync(record => record.Key, record => record.Value);
+    public async Task<Dictionary<string, int>> TagsAsync() =>
+        await tags.All().ToDictionaryAsync(record => record.Key, record => record.Value);
 
     private async Task<ArticlePage> NewestAsync(LoomQuery<long, Article> query, string? cursor)
     {
         LoomPage<long, Article> page = await query.Descending().ToPageAsync(PageSize, cursor);
-        IReadOnlyDictionary<long, User> authors = await users.GetManyAsync(page.Items.Select(record => record.Value.AuthorId));
+        IReadOnlyDictionary<long, User> authors = await users.GetManyAsync(
+            page.Items.Select(record => record.Value.AuthorId)
+        );
         ArticleView[] views = await Task.WhenAll(
             page.Items.Select(async record => new ArticleView(
                 record.Value.Slug,
@@ -93,7 +114,8 @@ internal sealed class ArticleApi(ILoomStore store, UserApi accounts, Users users
     }
 
     private async Task<LoomRecord<long, Article>> FindAsync(string slug) =>
-        await articles.BySlug.EqualTo(slug).FirstOrDefaultAsync() ?? throw new KeyNotFoundException($"There is no article {slug}.");
+        await articles.BySlug.EqualTo(slug).FirstOrDefaultAsync()
+        ?? throw new KeyNotFoundException($"There is no article {slug}.");
 
     private async Task CountTagsAsync(LoomTransaction t, Article article, int change)
     {

@@ -4,7 +4,14 @@ namespace LoomSamples;
 
 internal sealed record User(string Name, string Email);
 
-internal sealed record Article(string Slug, string Title, string Body, string[] Tags, long AuthorId, DateTimeOffset CreatedAt);
+internal sealed record Article(
+    string Slug,
+    string Title,
+    string Body,
+    string[] Tags,
+    long AuthorId,
+    DateTimeOffset CreatedAt
+);
 
 internal sealed record Comment(long AuthorId, string Body);
 
@@ -44,7 +51,8 @@ internal sealed class Articles : LoomMap<long, Article>
 internal sealed class Comments(ILoomStore store) : LoomMap<(long Article, Guid Id), Comment>(store, "comments");
 
 /// <summary>Who follows whom, and since when.</summary>
-internal sealed class Follows(ILoomStore store) : LoomMap<(long Follower, long Author), DateTimeOffset>(store, "follows");
+internal sealed class Follows(ILoomStore store)
+    : LoomMap<(long Follower, long Author), DateTimeOffset>(store, "follows");
 
 /// <summary>How many articles have each tag.</summary>
 internal sealed class Tags(ILoomStore store) : LoomMap<string, int>(store, "tags");

@@ -34,7 +34,11 @@ internal static class Story
     {
         foreach (string name in Authors)
         {
-            await fleet.SendAsync(HttpMethod.Post, $"{fleet.Servers[0].Url}/users", new User(name, $"{name}@example.com"));
+            await fleet.SendAsync(
+                HttpMethod.Post,
+                $"{fleet.Servers[0].Url}/users",
+                new User(name, $"{name}@example.com")
+            );
         }
 
         (HttpStatusCode Status, string Body)[] rivals = await Task.WhenAll(
@@ -43,7 +47,8 @@ internal static class Story
             )
         );
         Check(
-            rivals.Count(one => one.Status == HttpStatusCode.Created) == 1 && rivals.Count(one => one.Body.Contains("email is taken")) == 2,
+            rivals.Count(one => one.Status == HttpStatusCode.Created) == 1
+                && rivals.Count(one => one.Body.Contains("email is taken")) == 2,
             "Three servers register one address at the same time. One succeeds, and two say that the email is taken."
         );
     }
@@ -74,16 +79,22 @@ internal static class Story
     {
         Draft draft = new("Hot topic", "Text", [.. Enumerable.Range(0, 50).Select(number => $"tag{number}")]);
         await fleet.SendAsync(HttpMethod.Post, $"{urls[0]}/articles?user=ann", draft);
-        await Parallel.ForAsync(
-            0,
-            CommentCount,
-            async (number, _) =>
-                await fleet.SendAsync(HttpMethod.Put, $"{urls[number % 2]}/articles/hot-topic/comments/{Guid.CreateVersion7()}?user=bob&body=No")
+        await Parallel.ForAsync(0, CommentCount, async (number, _) =>
+            await fleet.SendAsync(
+                HttpMethod.Put,
+                $"{urls[number % 2]}/articles/hot-topic/comments/{Guid.CreateVersion7()}?user=bob&body=No"
+            )
         );
         ArticlePage tagged = await fleet.GetAsync<ArticlePage>($"{urls[1]}/articles?tag=tag49");
-        Check(tagged.Articles is [{ Author: "ann", Comments: CommentCount }], $"An article with 50 tags has {CommentCount} comments.");
+        Check(
+            tagged.Articles is [{ Author: "ann", Comments: CommentCount }],
+            $"An article with 50 tags has {CommentCount} comments."
+        );
 
-        (HttpStatusCode refused, _) = await fleet.SendAsync(HttpMethod.Delete, $"{urls[0]}/articles/hot-topic?user=bob");
+        (HttpStatusCode refused, _) = await fleet.SendAsync(
+            HttpMethod.Delete,
+            $"{urls[0]}/articles/hot-topic?user=bob"
+        );
         await fleet.SendAsync(HttpMethod.Delete, $"{urls[0]}/articles/hot-topic?user=ann");
         (HttpStatusCode gone, _) = await fleet.SendAsync(HttpMethod.Get, $"{urls[1]}/articles/hot-topic/comments");
         Check(
@@ -95,7 +106,11 @@ internal static class Story
     private static async Task CheckListsAsync(Fleet fleet, Server server)
     {
         // Bob has written every third article, and the feed has the newest first.
-        IEnumerable<string> ofBob = Enumerable.Range(0, ArticleCount).Where(number => number % 3 == 1).Reverse().Select(number => $"article-{number}");
+        IEnumerable<string> ofBob = Enumerable
+            .Range(0, ArticleCount)
+            .Where(number => number % 3 == 1)
+            .Reverse()
+            .Select(number => $"article-{number}");
         Dictionary<string, int> tags = await fleet.GetAsync<Dictionary<string, int>>($"{server.Url}/tags");
         Check(
             (await SlugsAsync(fleet, $"{server.Url}/feed?user=ann")).SequenceEqual(ofBob)

@@ -77,7 +77,7 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// <para>A watch misses nothing: when a batch arrives, all changes through <see cref="WatchBatch.Revision"/> have been
     /// delivered, even if the leader has changed or your code reads slowly. To continue after an error, on any member, begin
     /// at the next revision. That works until that revision is compacted. Do not store a revision to continue after a
-    /// restart: use a <see cref="LoomSubscription{TKey, TValue}"/>, which holds history back and notices lost writes.</para>
+    /// restart: use a <c>LoomSubscription</c>, which holds history back and notices lost writes.</para>
     /// <para>A watch ends only with an exception. After <see cref="WatchCompactedException"/> (the history is compacted,
     /// or the cluster was restored), read the keys again and watch from there. After
     /// <see cref="LoomErrorCode.WatchLost"/>, what was delivered may have been wrong. After

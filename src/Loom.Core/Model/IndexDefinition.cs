@@ -44,7 +44,8 @@ internal sealed record IndexDefinition(string Name, string Type, bool IsUnique, 
     public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, IndexDefinitionJson.Default.IndexDefinition);
 
     /// <summary>For a message: <c>unique string from _.Email</c>.</summary>
-    public override string ToString() => $"{(IsUnique ? "unique " : "")}{Type}{(Selector == "" ? "" : " from " + Selector)}";
+    public override string ToString() =>
+        $"{(IsUnique ? "unique " : "")}{Type}{(Selector == "" ? "" : " from " + Selector)}";
 }
 
 [JsonSourceGenerationOptions(RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]

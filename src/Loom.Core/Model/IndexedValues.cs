@@ -76,7 +76,10 @@ internal sealed record IndexedValues(IndexedWrite Kind, IReadOnlyList<IndexValue
         HashSet<string> named = [];
         while (!bytes.IsEmpty)
         {
-            if (!TryTake(ref bytes, out ReadOnlyMemory<byte> index) || !TryTake(ref bytes, out ReadOnlyMemory<byte> rest))
+            if (
+                !TryTake(ref bytes, out ReadOnlyMemory<byte> index)
+                || !TryTake(ref bytes, out ReadOnlyMemory<byte> rest)
+            )
             {
                 return null;
             }
@@ -145,7 +148,10 @@ internal sealed record IndexedValues(IndexedWrite Kind, IReadOnlyList<IndexValue
     private static bool TryTake(ref ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> part)
     {
         part = default;
-        if (!BinaryPrimitives.TryReadUInt16BigEndian(bytes.Span, out ushort length) || bytes.Length < sizeof(ushort) + length)
+        if (
+            !BinaryPrimitives.TryReadUInt16BigEndian(bytes.Span, out ushort length)
+            || bytes.Length < sizeof(ushort) + length
+        )
         {
             return false;
         }

@@ -104,12 +104,17 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
             ReadOnlyMemory<byte> key = read.IsSingle ? read.Start : written.Start;
             MapPart part = PartOf(key.Span, out int length);
             MapPart unaffected = read.IsSingle ? MapPart.Record : MapPart.Derived;
-            return part != MapPart.None && part != unaffected && new MapKeys(key[..length]).MayDeriveHere(written, read);
+            return part != MapPart.None
+                && part != unaffected
+                && new MapKeys(key[..length]).MayDeriveHere(written, read);
         }
 
         // A range that has only some of a map's index keys begins or ends inside that map, as does one with only some of
         // its records. If neither range is so, each has the whole map or none of it, and the two overlap anyway.
-        foreach (ReadOnlyMemory<byte> end in (ReadOnlySpan<ReadOnlyMemory<byte>>)[written.Start, written.End, read.Start, read.End])
+        foreach (
+            ReadOnlyMemory<byte> end in (ReadOnlySpan<ReadOnlyMemory<byte>>)
+                [written.Start, written.End, read.Start, read.End]
+        )
         {
             if (MayDeriveNear(end, written, read))
             {
@@ -197,6 +202,5 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
             ? read.Overlaps(Derived) || read.Overlaps(IndexStates)
             : written.Overlaps(Records) && read.Overlaps(Derived);
 
-    private byte[] Join(ReadOnlySpan<byte> mark, ReadOnlySpan<byte> rest = default) =>
-        [.. name.Span, .. mark, .. rest];
+    private byte[] Join(ReadOnlySpan<byte> mark, ReadOnlySpan<byte> rest = default) => [.. name.Span, .. mark, .. rest];
 }

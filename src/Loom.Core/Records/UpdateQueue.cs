@@ -140,7 +140,9 @@ internal sealed class UpdateQueue
         lock (open.Gate)
         {
             waiting.RemoveAll(static one => one.HasEnded);
-            return taken = stop is null ? [] : [.. waiting.TakeWhile((one, i) => i == 0 || one != suspect).Take(alone > 0 ? 1 : MaxUpdates)];
+            return taken = stop is null
+                ? []
+                : [.. waiting.TakeWhile((one, i) => i == 0 || one != suspect).Take(alone > 0 ? 1 : MaxUpdates)];
         }
     }
 

@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests.Contract;
 

@@ -64,11 +64,14 @@ internal sealed class DeclaredMapTests
         await UntilIndexesAsync(test.Store, "age built");
 
         // The other index may belong to a service that is only restarting.
-        await Wait.UntilAsync(async () =>
-        {
-            await test.AdvanceAsync(TimeSpan.FromMinutes(11));
-            return IndexesOf(test.Store).Length == 0;
-        }, "the unused index is dropped");
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await test.AdvanceAsync(TimeSpan.FromMinutes(11));
+                return IndexesOf(test.Store).Length == 0;
+            },
+            "the unused index is dropped"
+        );
         Assert.That(test.Store.RawKeys("users/i/"), Is.Empty);
     }
 

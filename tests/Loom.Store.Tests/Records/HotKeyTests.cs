@@ -191,7 +191,11 @@ internal sealed class HotKeyTests : HotKeyFixture
         Assert.That(people.Map.Get(10), Is.EqualTo(new User("new", 102)));
         Assert.That(await people.ByAge.EqualTo(102).KeysAsync(), Is.EqualTo([10]));
         Assert.That(Store.Entries("people"), Has.Length.EqualTo(10));
-        Assert.That(Node.Proposals - before, Is.AtMost(6), "the store refuses the taken value twice: in its group, and alone");
+        Assert.That(
+            Node.Proposals - before,
+            Is.AtMost(6),
+            "the store refuses the taken value twice: in its group, and alone"
+        );
     }
 
     [Test]

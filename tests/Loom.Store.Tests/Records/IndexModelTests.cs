@@ -1,5 +1,4 @@
 using System.Text;
-using Loom.Store.Model;
 using Loom.Store.Records;
 using Loom.Testing;
 using Loom.TestSupport;
@@ -26,7 +25,11 @@ internal sealed class IndexModelTests
         {
             0 => Model<User>.RunAsync(seed, (email, age) => new(email, age), user => (user.Email, user.Age)),
             1 => Model<Entity>.RunAsync(seed, (email, age) => new(email, age), one => (one.Email, one.Years.Count)),
-            _ => Model<string>.RunAsync(seed, (email, age) => $"{age}{email}", text => (text is [_] ? null : text[1..], text[0] - '0')),
+            _ => Model<string>.RunAsync(
+                seed,
+                (email, age) => $"{age}{email}",
+                text => (text is [_] ? null : text[1..], text[0] - '0')
+            ),
         };
 
     /// <summary>As it is written for EF Core.</summary>
@@ -46,7 +49,8 @@ internal sealed class IndexModelTests
 
         public IReadOnlyCollection<int> Years => years;
 
-        public override bool Equals(object? obj) => obj is Entity other && Email == other.Email && years.SequenceEqual(other.years);
+        public override bool Equals(object? obj) =>
+            obj is Entity other && Email == other.Email && years.SequenceEqual(other.years);
 
         public override int GetHashCode() => years.Count;
     }
@@ -68,7 +72,11 @@ internal sealed class IndexModelTests
             Array.ForEach([.. optional.Where(_ => random.Next(2) == 0)], add => add());
         }
 
-        public List<(string Name, LoomIndex<string, int, T> Index, Func<T, IEnumerable<string?>> Select)> Indexes { get; } = [];
+        public List<(
+            string Name,
+            LoomIndex<string, int, T> Index,
+            Func<T, IEnumerable<string?>> Select
+        )> Indexes { get; } = [];
 
         private void Add(string name, string source, Func<T, IEnumerable<string?>> select, bool unique = false) =>
             Indexes.Add((name, AddListIndex(name, select, unique, source), select));
@@ -104,7 +112,10 @@ internal sealed class IndexModelTests
             }
             catch (LoomException error)
                 when (error.MayRetryIfIdempotent
-                    || error.Code is LoomErrorCode.UniqueViolation or LoomErrorCode.RecordExists or LoomErrorCode.IndexNotBuilt
+                    || error.Code
+                        is LoomErrorCode.UniqueViolation
+                            or LoomErrorCode.RecordExists
+                            or LoomErrorCode.IndexNotBuilt
                 )
             {
                 TestContext.Out.WriteLine(error.Message);
@@ -127,11 +138,15 @@ internal sealed class IndexModelTests
             Drawn<T> map = MapOf(last);
             LoomStore store = cluster["east"];
             await CompareAsync(store, map);
-            await Wait.UntilAsync(async () =>
-            {
-                await cluster.AdvanceAsync(TimeSpan.FromMinutes(11));
-                return (await map.Layout.Indexes.ReadStoredAsync(new Reader(store), default)).Length == map.Indexes.Count;
-            }, "the indexes of the other versions are dropped");
+            await Wait.UntilAsync(
+                async () =>
+                {
+                    await cluster.AdvanceAsync(TimeSpan.FromMinutes(11));
+                    return (await map.Layout.Indexes.ReadStoredAsync(new Reader(store), default)).Length
+                        == map.Indexes.Count;
+                },
+                "the indexes of the other versions are dropped"
+            );
             string[] Expected() =>
                 [
                     .. from record in store.Range(KeyRange.Prefix("m/r/")).KeyValues
@@ -141,7 +156,9 @@ internal sealed class IndexModelTests
                     select $"{index.Name}={text}",
                 ];
             await Wait.UntilAsync(
-                () => store.RawKeys("m/i/.pending/").Length == 0 && store.Entries("m").Order().SequenceEqual(Expected().Order()),
+                () =>
+                    store.RawKeys("m/i/.pending/").Length == 0
+                    && store.Entries("m").Order().SequenceEqual(Expected().Order()),
                 () => $"the entries {string.Join(' ', store.Entries("m"))} to be {string.Join(' ', Expected().Order())}"
             );
             await CompareAsync(store, map);
@@ -225,13 +242,23 @@ internal sealed class IndexModelTests
                         1 => store.DeleteAsync(KeyRange.Prefix("m/r/0000000000000000001")),
                         2 => cluster.AdvanceAsync(TimeSpan.FromSeconds(1)),
                         3 when step % 3 == 0 => ChangeLeaderAsync(),
-                        4 => Assert.ThatAsync(() => store.Map<int, T>("m").PutAsync(key, value), Refused(LoomErrorCode.OutdatedMap)),
-                        5 or 6 => store.CorrectAsync("m", key, Encoding.UTF8.GetString(LoomSerializer.Json<T>().Write(value))),
+                        4 => PutWithoutIndexesAsync(store, key, value),
+                        5 or 6 => store.CorrectAsync(
+                            "m",
+                            key,
+                            Encoding.UTF8.GetString(LoomSerializer.Json<T>().Write(value))
+                        ),
                         _ => Task.Delay(5),
                     }
                 );
             }
         }
+
+        private static async Task PutWithoutIndexesAsync(LoomStore store, int key, T value) =>
+            await Assert.ThatAsync(
+                () => store.Map<int, T>("m").PutAsync(key, value),
+                Refused(LoomErrorCode.OutdatedMap)
+            );
 
         private Task ChangeLeaderAsync()
         {
@@ -254,16 +281,24 @@ internal sealed class IndexModelTests
             IReadOnlyList<LoomRecord<int, T>> all = (await At(map.All()).ToPageAsync(100)).Items;
             string[] emails = [.. all.Select(record => parts(record.Value).Item1).OfType<string>()];
             RequireSame(emails.Distinct().Count(), emails.Length, "unique emails");
-            foreach ((string name, LoomIndex<string, int, T> index, Func<T, IEnumerable<string?>> select) in map.Indexes)
+            foreach (
+                (string name, LoomIndex<string, int, T> index, Func<T, IEnumerable<string?>> select) in map.Indexes
+            )
             {
                 int[] expected =
                 [
-                    .. all.SelectMany(record => select(record.Value).OfType<string>().Select(text => (text, record.Key)))
+                    .. all.SelectMany(record =>
+                            select(record.Value).OfType<string>().Select(text => (text, record.Key))
+                        )
                         .OrderBy(one => one.text, StringComparer.Ordinal)
                         .Select(one => one.Key),
                 ];
                 RequireSame(string.Join(' ', expected), string.Join(' ', await At(index.All()).KeysAsync()), name);
-                RequireSame(string.Join(' ', expected.Reverse()), string.Join(' ', await At(index.All().Descending()).KeysAsync()), name);
+                RequireSame(
+                    string.Join(' ', expected.Reverse()),
+                    string.Join(' ', await At(index.All().Descending()).KeysAsync()),
+                    name
+                );
                 RequireSame(expected.Length, await At(index.All()).CountAsync(), name);
             }
         }

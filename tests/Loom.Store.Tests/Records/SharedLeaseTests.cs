@@ -192,7 +192,7 @@ internal sealed class SharedLeaseTests
             );
     }
 
-    private static async Task<int> CountAsync(ILoomStore store) => (await store.Leases.ListAsync()).Ids.Count;
+    private static async Task<int> CountAsync(LoomStore store) => (await store.Leases.ListAsync()).Ids.Count;
 
     private static async Task RunOneJobAsync(LoomStore store, Func<JobContext, CancellationToken, Task> handler)
     {

@@ -288,7 +288,7 @@ internal sealed class EntityTests
         }
     }
 
-    private sealed class Signup : INotifyPropertyChanged
+    internal sealed class Signup : INotifyPropertyChanged
     {
         private readonly Lock gate = new();
         private readonly Func<string, string> format = text => text.ToUpperInvariant();

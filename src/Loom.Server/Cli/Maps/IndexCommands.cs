@@ -98,7 +98,7 @@ internal static class IndexCommands
         return string.Join(' ', keys) + (others > 0 ? $" and {others} more" : "");
     }
 
-    private static async Task<List<MapState>> ReadAllAsync(ILoomStore store, KeyRange range, CancellationToken token)
+    private static async Task<List<MapState>> ReadAllAsync(LoomClient store, KeyRange range, CancellationToken token)
     {
         await store.ReadBarrierAsync(token);
         List<MapState> maps = [];

@@ -162,7 +162,7 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         }
     }
 
-    private async Task<Outcome> ImportAsync(ILoomStore store, ExportedRecord record, KeyValue? stored)
+    private async Task<Outcome> ImportAsync(LoomClient store, ExportedRecord record, KeyValue? stored)
     {
         byte[] value = RecordVersion.Add(record.Version, record.Value);
         TimeSpan? left = record.ExpiresAt - DateTimeOffset.UtcNow;

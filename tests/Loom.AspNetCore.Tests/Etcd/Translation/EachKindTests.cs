@@ -26,9 +26,7 @@ internal sealed class EachKindTests
         request.Success.Add(new Wire.RequestOp());
 
         Assert.That(
-            RequestTranslation
-                .Txn(request, 128, empty: new ConflictOperation())
-                .Success.Select(operation => operation.GetType()),
+            RequestTranslation.Txn(request, 128, isLoomClient: true).Success.Select(operation => operation.GetType()),
             Is.EquivalentTo(Kinds.Of(typeof(Operation)).Select(operation => operation.GetType()))
         );
     }
