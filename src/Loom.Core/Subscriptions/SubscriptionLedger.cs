@@ -71,8 +71,18 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     public async Task StartCopyAsync(string reason, CancellationToken ct)
     {
         StartCopy(reason, await process.Store.ReadBarrierAsync(ct).ConfigureAwait(false));
-        process.Log?.Log(
-            saved is null ? LogLevel.Information : LogLevel.Warning,
+        if (saved is null)
+        {
+            process.Log?.LogInformation(
+                StoreEvents.SubscriptionBegins,
+                "The subscription {Subscription} is new, and begins with a copy of revision {Revision}.",
+                process.Keys,
+                Done.Revision
+            );
+            return;
+        }
+
+        process.Log?.LogWarning(
             StoreEvents.SubscriptionCopies,
             "The subscription {Subscription} begins with a copy of revision {Revision}. {Reason}",
             process.Keys,

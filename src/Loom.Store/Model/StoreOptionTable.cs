@@ -29,7 +29,7 @@ internal static class StoreOptionTable
             nameof(MaxTransactionOperations),
             128,
             OptionText.Count,
-            "most conditions or operations in a list of a transaction"
+            "most conditions or operations in a list of an etcd transaction"
         )
         {
             Least = 1,

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Loom.Store.Locks;
 using Loom.Store.Model;
 using Loom.Store.Records;
@@ -215,6 +216,14 @@ internal sealed class HeldJob : IAsyncDisposable
                 .ConfigureAwait(false);
             bool guardsHeld = result.Succeeded || result.Results is [TransactionResult { Succeeded: true }];
             return guardsHeld ? (result, inDoubt) : (null, inDoubt || result.WasConfirmedByRetry);
+        }
+        catch (OutcomeUnknownException doubt)
+            when (doubt.InnerException is LoomException { Code: LoomErrorCode.LeaseNotFound } refusal)
+        {
+            // The store looks at a put's lease only after the guards have held, and they hold only once. So no earlier try
+            // was applied. One that is still on its way names the same lease, and will be refused too.
+            ExceptionDispatchInfo.Throw(refusal);
+            throw;
         }
         catch (LoomException refusal)
             when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied }
