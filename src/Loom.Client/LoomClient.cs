@@ -193,7 +193,14 @@ public sealed class LoomClient : ILoomStore
             return await running.TransactAsync(this, transaction).ConfigureAwait(false);
         }
 
-        ReadRequest read = new() { Txn = ClientTranslation.Request(transaction), MaxBytes = transaction.MaxBytes };
+        ReadRequest read = new()
+        {
+            Txn = ClientTranslation.Request(transaction),
+            MaxBytes = transaction.MaxBytes,
+            SkipsCount = !transaction
+                .Success.Concat(transaction.Failure)
+                .Any(static one => one is RangeOperation { Query.CountsRest: true }),
+        };
         ReadResponse response = await calls
             .ReadAsync(
                 read,
@@ -230,7 +237,12 @@ public sealed class LoomClient : ILoomStore
             return await running.RangeAsync(this, query).ConfigureAwait(false);
         }
 
-        ReadRequest read = new() { Range = ClientTranslation.Request(query), MaxBytes = query.MaxBytes };
+        ReadRequest read = new()
+        {
+            Range = ClientTranslation.Request(query),
+            MaxBytes = query.MaxBytes,
+            SkipsCount = query.SkipsCount,
+        };
         ReadResponse response = await calls.ReadAsync(read, consistency, cancellationToken).ConfigureAwait(false);
         return ClientTranslation.Result(response.Range, new Revision(response.Revision));
     }

@@ -26,14 +26,8 @@ internal static class RangeBatch
 
         try
         {
-            Transaction all = new([], [.. queries.Select(query => new RangeOperation(query))], [])
-            {
-                MaxBytes = queries.Max(query => query.MaxBytes),
-            };
-            return
-            [
-                .. (await store.TransactAsync(all, consistency, ct).ConfigureAwait(false)).Results.Cast<RangeResult>(),
-            ];
+            return await InOneRequestAsync(store, queries, queries.Max(query => query.MaxBytes), consistency, ct)
+                .ConfigureAwait(false);
         }
         catch (LoomException refusal)
             when (refusal.Code is LoomErrorCode.TooManyOperations or LoomErrorCode.ResponseTooLarge)
@@ -48,5 +42,45 @@ internal static class RangeBatch
             ];
             return [.. first, .. await ReadAsync(store, rest, ReadConsistency.Local, ct).ConfigureAwait(false)];
         }
+    }
+
+    /// <summary>Reads as many of the first queries as fit into <paramref name="maxBytes"/>, and at least one.</summary>
+    public static async ValueTask<RangeResult[]> ReadFirstAsync(
+        ILoomStore store,
+        RangeQuery[] queries,
+        long maxBytes,
+        CancellationToken ct
+    )
+    {
+        for (int count = queries.Length; count > 1; count /= 4)
+        {
+            try
+            {
+                return await InOneRequestAsync(store, queries[..count], maxBytes, ReadConsistency.Local, ct)
+                    .ConfigureAwait(false);
+            }
+            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.ResponseTooLarge)
+            {
+                // The values are large, so fewer fit.
+            }
+        }
+
+        return [await store.RangeAsync(queries[0], ReadConsistency.Local, ct).ConfigureAwait(false)];
+    }
+
+    private static async ValueTask<RangeResult[]> InOneRequestAsync(
+        ILoomStore store,
+        RangeQuery[] queries,
+        long maxBytes,
+        ReadConsistency consistency,
+        CancellationToken ct
+    )
+    {
+        Transaction all = new([], Array.ConvertAll(queries, Operation (query) => new RangeOperation(query)), [])
+        {
+            MaxBytes = maxBytes,
+        };
+        TransactionResult read = await store.TransactAsync(all, consistency, ct).ConfigureAwait(false);
+        return [.. read.Results.Cast<RangeResult>()];
     }
 }

@@ -165,13 +165,12 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             : throw TransactionErrors.Unprotected("a read that is filtered by revision or not sorted by key");
     }
 
-    /// <summary>Several reads. Through a client they share one request, unless one is of an older revision.</summary>
+    /// <summary>Several reads. They share one request, unless one is of an older revision.</summary>
     public async ValueTask<RangeResult[]> RangesAsync(ILoomStore source, RangeQuery[] queries, ReadPosition? at = null)
     {
         at ??= Begin(source);
         if (
-            source is not ILoomLocalStore
-            && Array.TrueForAll(queries, query =>
+            Array.TrueForAll(queries, query =>
                 IsInKeyOrder(query) && (query.Revision.Number == 0 || query.Revision.Number == Revision)
             )
         )

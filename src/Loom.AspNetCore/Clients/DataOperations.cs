@@ -19,7 +19,7 @@ internal sealed class DataOperations(ResponseBudget responses)
         await caller.ReachAsync(new Revision(request.MinRevision), context.CancellationToken);
         if (request.Range is { } range)
         {
-            RangeQuery query = RequestTranslation.Range(range);
+            RangeQuery query = RequestTranslation.Range(range) with { SkipsCount = request.SkipsCount };
             RangeResult read = await WithinBudgetAsync(context, request.MaxBytes, isWrite: false, bytes =>
                 caller.RangeAsync(query with { MaxBytes = bytes }, consistency, CancellationToken.None)
             );
@@ -31,6 +31,7 @@ internal sealed class DataOperations(ResponseBudget responses)
         if (request.Txn is { } txn)
         {
             Transaction transaction = TransactionOf(txn, isWrite: false);
+            transaction = request.SkipsCount ? WithoutCounts(transaction) : transaction;
             TransactionResult read = await WithinBudgetAsync<TransactionResult>(
                 context,
                 request.MaxBytes,
@@ -220,6 +221,16 @@ internal sealed class DataOperations(ResponseBudget responses)
                 throw new LoomException(large.Code, large.Text);
             }
         }
+    }
+
+    private static Transaction WithoutCounts(Transaction reads)
+    {
+        return reads with { Success = [.. reads.Success.Select(Skip)], Failure = [.. reads.Failure.Select(Skip)] };
+
+        static Operation Skip(Operation read) =>
+            read is RangeOperation { Query.CountsRest: true } range
+                ? new RangeOperation(range.Query with { SkipsCount = true })
+                : read;
     }
 
     private static Transaction WithIndexedValues(Transaction transaction, StoreWrite write)

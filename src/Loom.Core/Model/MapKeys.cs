@@ -166,6 +166,27 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     public byte[] Entry(string index, ReadOnlySpan<byte> value, ReadOnlySpan<byte> id) =>
         [.. name.Span, .. DerivedMark, .. Utf8(index), (byte)'/', .. value, 0, .. id];
 
+    /// <summary>The id at the end of an entry's key. No part of an id holds the byte 00, so the separators tell where it begins.</summary>
+    /// <param name="entry">The key of the entry.</param>
+    /// <param name="idParts">How many parts the keys of the map have: one, or the length of their tuple.</param>
+    public static ReadOnlySpan<byte> IdInEntry(ReadOnlySpan<byte> entry, int idParts)
+    {
+        int separator = entry.Length;
+        for (int part = 0; part < idParts && separator >= 0; part++)
+        {
+            separator = entry[..separator].LastIndexOf((byte)0);
+        }
+
+        return entry[(separator + 1)..];
+    }
+
+    /// <summary>The indexed value in an entry's key.</summary>
+    public ReadOnlySpan<byte> ValueInEntry(ReadOnlySpan<byte> entry, string index, int idParts)
+    {
+        int start = name.Length + DerivedMark.Length + Encoding.UTF8.GetByteCount(index) + 1;
+        return entry[start..Math.Max(start, entry.Length - IdInEntry(entry, idParts).Length - 1)];
+    }
+
     public KeyRange Pending(string index) => KeyRange.Prefix(Pending(index, []));
 
     public byte[] Pending(string index, ReadOnlySpan<byte> id) => Join(Utf8($"/i/.pending/{index}/"), id);

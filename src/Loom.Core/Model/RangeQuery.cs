@@ -50,10 +50,13 @@ public sealed record RangeQuery
     public long MaxBytes { get; init; }
 
     /// <summary>
-    /// For pages in key order: the result counts only its own pairs, and its More means that there may be more. At an
+    /// For pages in key order: the result counts only its own pairs, and its HasMore means that there may be more. At an
     /// older revision each page would walk the rest of the range to count it.
     /// </summary>
     internal bool SkipsCount { get; init; }
+
+    /// <summary>Whether the store must look beyond the limit, to count the keys that it does not return.</summary>
+    internal bool CountsRest => Limit > 0 && !SkipsCount && !CountOnly && !Range.IsSingle;
 
     /// <summary>One of the four filters by revision is set.</summary>
     internal bool IsFiltered =>

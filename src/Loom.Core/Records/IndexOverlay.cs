@@ -9,8 +9,9 @@ namespace Loom.Store.Records;
 /// </summary>
 /// <param name="keys">The map.</param>
 /// <param name="index">The index.</param>
+/// <param name="idParts">How many parts the keys of the map have.</param>
 /// <param name="query">Its range and its direction count.</param>
-internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, RangeQuery query)
+internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, int idParts, RangeQuery query)
 {
     // By the key of the record. Null: the record must be read to know its values.
     private readonly Dictionary<KeyRange, IndexValues?> replaced = [];
@@ -46,7 +47,10 @@ internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, RangeQuery q
     /// <summary>The right entries for one step of the range. Call it for each step, in their order.</summary>
     public IReadOnlyList<KeyValue> Correct(RangeResult step)
     {
-        List<KeyValue> entries = [.. step.KeyValues.Where(entry => !IsReplaced(keys.Record(entry.Value.Span)))];
+        List<KeyValue> entries =
+        [
+            .. step.KeyValues.Where(entry => !IsReplaced(keys.Record(MapKeys.IdInEntry(entry.Key.Span, idParts)))),
+        ];
         while (added.TryPeek(out KeyValue? next) && !(step.HasMore && Order(next, step.KeyValues[^1]) > 0))
         {
             entries.Add(added.Dequeue());
@@ -101,7 +105,7 @@ internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, RangeQuery q
         values
             .Values.Select(value => keys.Entry(index.Id, value.Span, id.Span))
             .Where(key => query.Range.Contains(key))
-            .Select(key => new KeyValue(key, id, default, default, 0, LeaseId.None));
+            .Select(key => new KeyValue(key, default, default, default, 0, LeaseId.None));
 
     private List<KeyValue> Sorted(IEnumerable<KeyValue> entries) =>
         [.. entries.Order(Comparer<KeyValue>.Create(Order))];

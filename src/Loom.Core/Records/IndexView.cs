@@ -66,7 +66,12 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
             Revision = first.Revision,
             KeysOnly = true,
         };
-        RangeQuery pending = built with { Range = map.Keys.Pending(index.Id), Limit = MaxPending };
+        RangeQuery pending = built with
+        {
+            Range = map.Keys.Pending(index.Id),
+            Limit = MaxPending + 1,
+            SkipsCount = true,
+        };
         RangeResult[] read = await Scan.StepAsync(reader, first, [built, pending], consistency, ct)
             .ConfigureAwait(false);
         RangeResult step = AtRevisionOf(first, read[0]);
@@ -74,12 +79,12 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         // A map that was never written has no definitions yet, and needs none.
         bool serves =
             read[1].KeyValues.Count > 0 || await IsEmptyAsync(reader, map, step.Revision, ct).ConfigureAwait(false);
-        if (!serves || read[2].HasMore)
+        if (!serves || read[2].KeyValues.Count > MaxPending)
         {
             return null;
         }
 
-        IndexOverlay overlay = new(map.Keys, index, first);
+        IndexOverlay overlay = new(map.Keys, index, map.IdParts, first);
         return new(
             step,
             await overlay.ReadAsync(reader, read[2].KeyValues, step.Revision, ct).ConfigureAwait(false) ? overlay : null
@@ -92,6 +97,7 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         {
             Revision = at,
             Limit = 1,
+            SkipsCount = true,
             KeysOnly = true,
         };
         RangeResult found = await reader

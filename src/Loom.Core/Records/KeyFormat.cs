@@ -44,6 +44,8 @@ internal sealed class KeyFormat
     /// <summary>The forms of the parts, as the definition of an index stores them.</summary>
     public string Forms => string.Join(", ", parts.Select(part => part.Form));
 
+    public int PartCount => parts.Length;
+
     public bool BeginsWithText => parts[0].Form == KeyForms.String;
 
     public static bool IsTuple(Type type) =>
@@ -74,6 +76,11 @@ internal sealed class KeyFormat
     /// <exception cref="OverflowException">A number is too large for this type.</exception>
     public TKey Read<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey>(string text)
     {
+        if (!isTuple && !text.Contains(Separator, StringComparison.Ordinal))
+        {
+            return (TKey)parts[0].Read(text);
+        }
+
         string[] texts = text.Split(Separator);
         if (texts.Length != parts.Length)
         {
@@ -81,6 +88,6 @@ internal sealed class KeyFormat
         }
 
         object[] values = [.. parts.Select((part, i) => part.Read(texts[i]))];
-        return (TKey)(isTuple ? Activator.CreateInstance(typeof(TKey), values)! : values[0]);
+        return (TKey)Activator.CreateInstance(typeof(TKey), values)!;
     }
 }

@@ -35,7 +35,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
 
     internal LoomQuery(Selection<TKey, TValue> selection) => this.selection = selection;
 
-    /// <summary>The same records, last first. Each step looks at all keys that are left, so keep the range small.</summary>
+    /// <summary>The same records, last first. That costs as much as the ascending order.</summary>
     public LoomQuery<TKey, TValue> Descending() => new(selection with { IsDescending = true });
 
     /// <summary>
@@ -75,8 +75,8 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     }
 
     /// <summary>
-    /// Reads all records for <c>await foreach</c> or LINQ, at one revision. It holds about 8 MiB of them at a time, or 100
-    /// records of an index. In a transaction, it sees the writes that were made before it began.
+    /// Reads all records for <c>await foreach</c> or LINQ, at one revision. It holds about 8 MiB of them at a time.
+    /// In a transaction, it sees the writes that were made before it began.
     /// </summary>
     public IAsyncEnumerator<LoomRecord<TKey, TValue>> GetAsyncEnumerator(
         CancellationToken cancellationToken = default
@@ -115,42 +115,24 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         }
 
         using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
-            .BeginAsync(rest, limit + 1, cancellationToken)
+            .BeginAsync(rest, limit, cancellationToken)
             .ConfigureAwait(false);
         List<LoomRecord<TKey, TValue>> records = [];
-        ReadOnlyMemory<byte> last = default;
-        long held = 0;
-        await foreach (KeyValue[] pairs in run.GroupsAsync(limit, cancellationToken).ConfigureAwait(false))
+        while (
+            records.Count < limit
+            && run.BytesReturned < MaxPageBytes
+            && await run.NextAsync(cancellationToken).ConfigureAwait(false) is { } record
+        )
         {
-            KeyValue?[]? stored = null;
-            for (int i = 0; i < pairs.Length; i++)
-            {
-                // Without a filter, the pair behind a full page shows that there is a next one, and needs no reading.
-                bool isFull = records.Count == limit || held >= MaxPageBytes;
-                if (isFull && rest.Filter is null)
-                {
-                    return PageWithMore();
-                }
-
-                stored ??= await run.FetchAsync(pairs, cancellationToken).ConfigureAwait(false);
-                if (run.Read(pairs[i], stored[i]) is { } record)
-                {
-                    if (isFull)
-                    {
-                        return PageWithMore();
-                    }
-
-                    records.Add(record);
-                    held += stored[i]!.Value.Length;
-                }
-
-                last = pairs[i].Key;
-            }
+            records.Add(record);
         }
 
-        return new(records, run.Revision, null);
-
-        LoomPage<TKey, TValue> PageWithMore() => new(records, run.Revision, new PageCursor(run.Revision, last).Write());
+        // Without a filter, the key behind a full page shows that there is a next one, and its record needs no reading.
+        ReadOnlyMemory<byte> last = run.LastKey;
+        bool hasMore = rest.Filter is null
+            ? await run.HasNextAsync(cancellationToken).ConfigureAwait(false)
+            : await run.NextAsync(cancellationToken).ConfigureAwait(false) is not null;
+        return new(records, run.Revision, hasMore ? new PageCursor(run.Revision, last).Write() : null);
     }
 
     /// <summary>Counts the records. It reads their values only for <see cref="Where"/>. On an index it counts the entries.</summary>
@@ -232,7 +214,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
             .BeginAsync(selection, expected, ct)
             .ConfigureAwait(false);
-        await foreach (LoomRecord<TKey, TValue> record in run.RecordsAsync(expected, ct).ConfigureAwait(false))
+        while (await run.NextAsync(ct).ConfigureAwait(false) is { } record)
         {
             yield return record;
         }

@@ -26,6 +26,9 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
 
     public TimeSpan Timeout => timeout;
 
+    /// <summary>How many parts a key of the map has: one, or the length of its tuple.</summary>
+    public required int IdParts { get; init; }
+
     /// <summary>
     /// The host has declared this map (<c>AddMap</c>), so it stands for a version of the application. Its writes may lack
     /// the indexes of other versions, and its calls wait for an index that is being built. Null for any other map.

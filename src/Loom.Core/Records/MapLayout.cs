@@ -39,7 +39,7 @@ internal sealed class MapLayout<TKey, TValue>
         Name = name;
         Keys = keys;
         RecordPrefix = name + "/r/";
-        Indexes = new MapIndexes(name, options.ContentionTimeout, id => ReadKey(id)!);
+        Indexes = new MapIndexes(name, options.ContentionTimeout, id => ReadKey(id)!) { IdParts = keys.PartCount };
         VersionKey = Indexes.Keys.Version;
         format = new(serializer);
         this.readKey = readKey;

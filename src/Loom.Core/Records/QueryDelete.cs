@@ -60,7 +60,7 @@ internal static class QueryDelete
         using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
             .BeginAsync(selection, FirstStep, ct)
             .ConfigureAwait(false);
-        await foreach (LoomRecord<TKey, TValue> record in run.RecordsAsync(FirstStep, ct).ConfigureAwait(false))
+        while (await run.NextAsync(ct).ConfigureAwait(false) is { } record)
         {
             string id = map.IdOf(record.Key);
             if (seen.Add(id))

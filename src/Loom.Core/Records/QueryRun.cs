@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using System.Runtime.CompilerServices;
 using Loom.Store.Diagnostics;
+using Loom.Store.Model;
 using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
@@ -11,7 +11,7 @@ namespace Loom.Store.Records;
 /// </summary>
 internal sealed class QueryRun<TKey, TValue> : IDisposable
 {
-    /// <summary>The records of so many entries share a request of a client.</summary>
+    /// <summary>The records of so many entries are read together.</summary>
     private const int RecordsInRequest = 100;
 
     private const int FirstStep = 256;
@@ -20,14 +20,26 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     private const int ManyConditions = ReadSet.MaxConditions * 4 / 5;
 
     private readonly Selection<TKey, TValue> selection;
+    private readonly int expected;
     private readonly Reader reader;
     private readonly Activity? activity;
     private IndexView view = null!;
     private long recordsRead;
 
-    private QueryRun(Selection<TKey, TValue> selection)
+    // The records or entries of the present step, and how many of them are done.
+    private IReadOnlyList<KeyValue> pairs = [];
+    private int next;
+
+    // The query of the next step, or null after the last one.
+    private RangeQuery? rest;
+
+    // In an index: the records of the next entries.
+    private Queue<KeyValue?> fetched = [];
+
+    private QueryRun(Selection<TKey, TValue> selection, int expected)
     {
         this.selection = selection;
+        this.expected = expected;
         reader = selection.Reader.Pinned();
         activity = StoreTelemetry
             .Activities.StartActivity("loom.query")
@@ -37,17 +49,29 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
 
     public Revision Revision => view.First.Revision;
 
+    /// <summary>The key of the last record that was returned, or of its entry. A cursor continues behind it.</summary>
+    public ReadOnlyMemory<byte> LastKey { get; private set; }
+
+    /// <summary>The size of all values that were returned.</summary>
+    public long BytesReturned { get; private set; }
+
     private MapLayout<TKey, TValue> Map => selection.Map;
+
+    /// <summary>A transaction protects each record that it has read. So it reads none in advance, unless that saves requests.</summary>
+    private int RecordsToFetch =>
+        reader is { Transaction: not null, Store: ILoomLocalStore } ? 1
+        : selection.Filter is null ? Math.Min(expected, RecordsInRequest)
+        : RecordsInRequest;
 
     /// <summary>Reads the first step, which decides the revision.</summary>
     /// <param name="selection">The query.</param>
-    /// <param name="expected">How many records the caller will probably take.</param>
+    /// <param name="expected">How many records the caller will probably take. One more key tells whether there are others.</param>
     /// <param name="ct">Stops the reading.</param>
     public static ValueTask<QueryRun<TKey, TValue>> BeginAsync(
         Selection<TKey, TValue> selection,
         int expected,
         CancellationToken ct
-    ) => new QueryRun<TKey, TValue>(selection).OpenAsync(selection.Query(expected), ct);
+    ) => new QueryRun<TKey, TValue>(selection, expected).OpenAsync(selection.Query(expected + 1), ct);
 
     /// <summary>Counts the records. It reads them only for a filter, and their entries only if some of those are outdated.</summary>
     public static async ValueTask<long> CountAsync(Selection<TKey, TValue> selection, CancellationToken ct)
@@ -58,87 +82,66 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
                 CountOnly = true,
             }
             : selection.Query(FirstStep);
-        using QueryRun<TKey, TValue> run = await new QueryRun<TKey, TValue>(selection)
+        using QueryRun<TKey, TValue> run = await new QueryRun<TKey, TValue>(selection, FirstStep)
             .OpenAsync(first, ct)
             .ConfigureAwait(false);
-        if (selection.Filter is not null)
-        {
-            return await run.RecordsAsync(FirstStep, ct).LongCountAsync(ct).ConfigureAwait(false);
-        }
-
-        if (run.view.Overlay is null)
+        if (selection.Filter is null && run.view.Overlay is null)
         {
             return run.view.First.TotalCount;
         }
 
         long count = 0;
-        await foreach (KeyValue[] pairs in run.GroupsAsync(null, int.MaxValue, ct).ConfigureAwait(false))
+        if (selection.Filter is null)
         {
-            count += pairs.Length;
+            run.rest = selection.Query(FirstStep) with { Revision = run.Revision };
+            while (await run.HasNextAsync(ct).ConfigureAwait(false))
+            {
+                count++;
+                run.next++;
+            }
+        }
+
+        while (await run.NextAsync(ct).ConfigureAwait(false) is not null)
+        {
+            count++;
         }
 
         return count;
     }
 
-    public async IAsyncEnumerable<LoomRecord<TKey, TValue>> RecordsAsync(
-        int expected,
-        [EnumeratorCancellation] CancellationToken ct
-    )
+    /// <summary>Whether the range has a further record or entry. It reads no record of an index, so a filter may leave that out.</summary>
+    public async ValueTask<bool> HasNextAsync(CancellationToken ct)
     {
-        await foreach (KeyValue[] pairs in GroupsAsync(expected, ct).ConfigureAwait(false))
+        while (next == pairs.Count && rest is { } query)
         {
-            KeyValue?[] stored = await FetchAsync(pairs, ct).ConfigureAwait(false);
-            for (int i = 0; i < pairs.Length; i++)
+            Enter(query, (await Scan.StepAsync(reader, query, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0]);
+        }
+
+        return next < pairs.Count;
+    }
+
+    /// <summary>Reads the next record that passes the filter. It returns null at the end of the range.</summary>
+    public async ValueTask<LoomRecord<TKey, TValue>?> NextAsync(CancellationToken ct)
+    {
+        while (next < pairs.Count || await HasNextAsync(ct).ConfigureAwait(false))
+        {
+            ct.ThrowIfCancellationRequested();
+            if (selection.Index is not null && fetched.Count == 0)
             {
-                ct.ThrowIfCancellationRequested();
-                if (Read(pairs[i], stored[i]) is { } record)
-                {
-                    yield return record;
-                }
+                await FetchAsync(ct).ConfigureAwait(false);
+            }
+
+            KeyValue pair = pairs[next++];
+            KeyValue stored = selection.Index is null ? pair : fetched.Dequeue() ?? throw Misfit();
+            if (Read(pair, stored) is { } record)
+            {
+                LastKey = pair.Key;
+                BytesReturned += stored.Value.Length;
+                return record;
             }
         }
-    }
 
-    /// <summary>The records or entries of the range, in groups whose records one request can read.</summary>
-    public IAsyncEnumerable<KeyValue[]> GroupsAsync(int expected, CancellationToken ct)
-    {
-        // A local store has no request to save, and so holds one record of an index at a time.
-        bool readsSingly = selection.Index is not null && reader.Store is ILoomLocalStore;
-        int size = selection.Filter is null ? Math.Min(expected, RecordsInRequest) : RecordsInRequest;
-        return GroupsAsync(view.First, readsSingly ? 1 : size, ct);
-    }
-
-    /// <summary>The stored record of each pair of a group.</summary>
-    public async ValueTask<KeyValue?[]> FetchAsync(KeyValue[] pairs, CancellationToken ct)
-    {
-        if (selection.Index is null)
-        {
-            return pairs;
-        }
-
-        if (reader.Transaction is { Set.Count: > ManyConditions } run)
-        {
-            await run.CoverAsync(reader.Store, Map.Indexes.Keys.Records).ConfigureAwait(false);
-        }
-
-        return await reader
-            .GetManyAsync(pairs.Select(entry => Map.Indexes.Keys.Record(entry.Value.Span)), Revision, ct)
-            .ConfigureAwait(false);
-    }
-
-    /// <summary>Returns null if the filter leaves the record out.</summary>
-    /// <exception cref="LoomException">IndexNotBuilt: the selector does not give the entry, so others may be missing.</exception>
-    public LoomRecord<TKey, TValue>? Read(KeyValue pair, KeyValue? record)
-    {
-        recordsRead++;
-        string id = record is null ? throw Misfit() : Map.IdOf(record);
-        TValue value = Map.ReadValue(id, record);
-        if (selection.Index is { } index && !Gives(index, id, value, pair))
-        {
-            throw Misfit();
-        }
-
-        return selection.Filter?.Invoke(value) == false ? null : new(Map.ReadKey(id), value, record.ModRevision);
+        return null;
     }
 
     public void Dispose()
@@ -154,6 +157,11 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
             view = await IndexView
                 .OpenAsync(reader, Map.Indexes, selection.Index, first, selection.FirstStepConsistency, ct)
                 .ConfigureAwait(false);
+            if (!first.CountOnly)
+            {
+                Enter(first with { Revision = Revision }, view.First);
+            }
+
             return this;
         }
         catch (Exception error)
@@ -164,34 +172,59 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         }
     }
 
-    private async IAsyncEnumerable<KeyValue[]> GroupsAsync(
-        RangeResult? step,
-        int size,
-        [EnumeratorCancellation] CancellationToken ct
-    )
+    /// <summary>Goes on with the pairs of a step.</summary>
+    private void Enter(RangeQuery query, RangeResult step)
     {
-        for (
-            RangeQuery? query = selection.Query(FirstStep) with { Revision = Revision };
-            query is not null;
-            step = null
-        )
-        {
-            step ??= (await Scan.StepAsync(reader, query, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0];
-            foreach (KeyValue[] group in (view.Overlay?.Correct(step) ?? step.KeyValues).Chunk(size))
-            {
-                ct.ThrowIfCancellationRequested();
-                yield return group;
-            }
-
-            query = Scan.After(query, step);
-        }
+        pairs = view.Overlay?.Correct(step) ?? step.KeyValues;
+        next = 0;
+        rest = Scan.After(query, step);
     }
 
-    private bool Gives(IndexLayout index, string id, TValue value, KeyValue entry) =>
-        Map.ValuesIn(index, id, value)
-            .Values.Any(own =>
-                entry.Key.Span.SequenceEqual(Map.Indexes.Keys.Entry(index.Id, own.Span, entry.Value.Span))
-            );
+    /// <summary>Reads the records of the next entries together.</summary>
+    private async ValueTask FetchAsync(CancellationToken ct)
+    {
+        if (reader.Transaction is { Set.Count: > ManyConditions } run)
+        {
+            await run.CoverAsync(reader.Store, Map.Indexes.Keys.Records).ConfigureAwait(false);
+        }
+
+        byte[][] keys = new byte[Math.Min(pairs.Count - next, RecordsToFetch)][];
+        for (int i = 0; i < keys.Length; i++)
+        {
+            keys[i] = Map.Indexes.Keys.Record(MapKeys.IdInEntry(pairs[next + i].Key.Span, Map.Indexes.IdParts));
+        }
+
+        fetched = new(await reader.GetFirstAsync(keys, Revision, ct).ConfigureAwait(false));
+    }
+
+    /// <summary>Returns null if the filter leaves the record out.</summary>
+    /// <exception cref="LoomException">IndexNotBuilt: the selector does not give the entry, so others may be missing.</exception>
+    private LoomRecord<TKey, TValue>? Read(KeyValue pair, KeyValue record)
+    {
+        recordsRead++;
+        string id = Map.IdOf(record);
+        TValue value = Map.ReadValue(id, record);
+        if (selection.Index is { } index && !Gives(index, id, value, pair.Key.Span))
+        {
+            throw Misfit();
+        }
+
+        return selection.Filter?.Invoke(value) == false ? null : new(Map.ReadKey(id), value, record.ModRevision);
+    }
+
+    private bool Gives(IndexLayout index, string id, TValue value, ReadOnlySpan<byte> entry)
+    {
+        ReadOnlySpan<byte> indexed = Map.Indexes.Keys.ValueInEntry(entry, index.Id, Map.Indexes.IdParts);
+        foreach (ReadOnlyMemory<byte> own in Map.ValuesIn(index, id, value).Values)
+        {
+            if (own.Span.SequenceEqual(indexed))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     private LoomException Misfit()
     {

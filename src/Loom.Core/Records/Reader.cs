@@ -78,6 +78,24 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
         return Array.ConvertAll(await RangesAsync(queries, ReadConsistency.Local, ct).ConfigureAwait(false), FirstOf);
     }
 
+    /// <summary>
+    /// As <see cref="GetManyAsync"/>, but it ends early, after at least one key, if the values do not fit into a step of
+    /// <see cref="Scan"/>. A transaction reads them all.
+    /// </summary>
+    public async ValueTask<KeyValue?[]> GetFirstAsync(byte[][] keys, Revision at, CancellationToken ct)
+    {
+        if (Transaction is not null)
+        {
+            return await GetManyAsync(keys, at, ct).ConfigureAwait(false);
+        }
+
+        RangeQuery[] queries = Array.ConvertAll(keys, key => new RangeQuery(KeyRange.Single(key)) { Revision = at });
+        return Array.ConvertAll(
+            await RangeBatch.ReadFirstAsync(Store, queries, Scan.MaxStepBytes, ct).ConfigureAwait(false),
+            FirstOf
+        );
+    }
+
     /// <summary>Whether a range has a key, in a transaction.</summary>
     public async ValueTask<bool> HasAnyAsync(KeyRange range) =>
         FirstOf(

@@ -7,7 +7,7 @@ internal static class Scan
 {
     public const int MaxStepBytes = 8 << 20;
 
-    // The store counts the rest of the range in each step, so steps grow.
+    // A caller may stop after a few records, so steps begin small. They grow, because each may be a request.
     private const int MaxStepKeys = 16_384;
 
     /// <param name="reader">The store, or a transaction.</param>
@@ -61,7 +61,12 @@ internal static class Scan
         {
             try
             {
-                RangeQuery step = query with { Limit = keys, MaxBytes = keys == 1 ? 0 : MaxStepBytes };
+                RangeQuery step = query with
+                {
+                    Limit = keys,
+                    SkipsCount = true,
+                    MaxBytes = keys == 1 ? 0 : MaxStepBytes,
+                };
                 return await reader.RangesAsync([step, .. others], consistency, ct).ConfigureAwait(false);
             }
             catch (LoomException large) when (large.Code == LoomErrorCode.ResponseTooLarge && keys > 1)

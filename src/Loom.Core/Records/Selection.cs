@@ -38,6 +38,9 @@ internal sealed record Selection<TKey, TValue>(Writer Writer, MapLayout<TKey, TV
         {
             Revision = At,
             Limit = keys,
+
+            // The key of an entry has the id of its record, so no entry is read from disk.
+            KeysOnly = Index is not null,
             SortOrder = IsDescending ? SortOrder.Descend : SortOrder.None,
         };
 }

@@ -29,6 +29,7 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
         {
             Limit = limit,
             CountOnly = false,
+            SkipsCount = true,
             KeysOnly = query.KeysOnly || query.CountOnly,
         };
     }

@@ -21,12 +21,12 @@ internal interface IReadState
     KeyValue? Find(ReadOnlyMemory<byte> key, long revision);
 
     /// <summary>
-    /// Walks the live keys of a range at a revision (≤ 0: the newest), in key order, with what the index knows of them
+    /// Walks the live keys of a range at a revision (≤ 0: the newest), in key order or last first, with what the index knows of them
     /// (<see cref="KeyHead.IsKnown"/>). No record is read.
     /// The visitor must not wait or read from a disk: it takes a page of places, and <see cref="Read"/> brings their
     /// pairs.
     /// </summary>
-    void Visit<TVisitor>(KeyRange range, long revision, ref TVisitor visitor)
+    void Visit<TVisitor>(KeyRange range, long revision, ref TVisitor visitor, bool isDescending = false)
         where TVisitor : struct, IKeyVisitor;
 
     /// <summary>

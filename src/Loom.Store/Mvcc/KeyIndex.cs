@@ -71,24 +71,35 @@ internal sealed partial class KeyIndex
     }
 
     /// <summary>
-    /// Any thread: the live keys in [start, end) at a revision, in order; an empty <paramref name="end"/> = no upper
+    /// Any thread: the live keys in [start, end) at a revision, in order or last first; an empty <paramref name="end"/> = no upper
     /// bound. The writer uses it with long.MaxValue and sees unpublished versions.
     /// A visitor must not wait or read from a disk: what the writer frees is not reused meanwhile. Collect a page of
     /// keys, then read their records.
     /// </summary>
-    public void Visit<TVisitor>(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision, ref TVisitor visitor)
+    public void Visit<TVisitor>(
+        ReadOnlySpan<byte> start,
+        ReadOnlySpan<byte> end,
+        long revision,
+        ref TVisitor visitor,
+        bool isDescending = false
+    )
         where TVisitor : struct, IKeyVisitor
     {
         if (revision == long.MaxValue)
         {
-            Visit(top, start, end, revision, ref visitor);
+            _ = isDescending
+                ? VisitDescending(top, start, end, revision, ref visitor)
+                : Visit(top, start, end, revision, ref visitor);
             return;
         }
 
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
         try
         {
-            Visit(Volatile.Read(ref root).Top, start, end, revision, ref visitor);
+            KeyNode node = Volatile.Read(ref root).Top;
+            _ = isDescending
+                ? VisitDescending(node, start, end, revision, ref visitor)
+                : Visit(node, start, end, revision, ref visitor);
         }
         finally
         {
@@ -251,10 +262,9 @@ internal sealed partial class KeyIndex
             for (int i = start.IsEmpty ? 0 : ChildOf(branch, start); i < branch.Count; i++, start = default)
             {
                 KeyNode child = branch.Children[i]!;
-                bool goesOn =
-                    child.Live == 0 && child.LiveSince <= revision
-                        ? end.IsEmpty || entries.KeyOf(branch.FirstKeys[i]).SequenceCompareTo(end) < 0
-                        : Visit(child, start, end, revision, ref visitor);
+                bool goesOn = child.IsEmptyAt(revision)
+                    ? end.IsEmpty || entries.KeyOf(branch.FirstKeys[i]).SequenceCompareTo(end) < 0
+                    : Visit(child, start, end, revision, ref visitor);
                 if (!goesOn)
                 {
                     return false;
@@ -275,6 +285,57 @@ internal sealed partial class KeyIndex
         {
             ReadOnlySpan<byte> key = KeyOf(leaf, position);
             if (!end.IsEmpty && key.SequenceCompareTo(end) >= 0)
+            {
+                return false;
+            }
+
+            if (TryLiveAt(leaf.Entries[position], revision, out KeyHead head) && !visitor.Visit(key, head))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Walks [start, end) below a node, last key first. False: the visitor or the start stopped it.</summary>
+    private bool VisitDescending<TVisitor>(
+        KeyNode node,
+        ReadOnlySpan<byte> start,
+        ReadOnlySpan<byte> end,
+        long revision,
+        ref TVisitor visitor
+    )
+        where TVisitor : struct, IKeyVisitor
+    {
+        if (node is KeyBranch branch)
+        {
+            for (int i = end.IsEmpty ? branch.Count - 1 : ChildOf(branch, end); i >= 0; i--, end = default)
+            {
+                KeyNode child = branch.Children[i]!;
+                bool goesOn = child.IsEmptyAt(revision)
+                    ? entries.KeyOf(branch.FirstKeys[i]).SequenceCompareTo(start) > 0
+                    : VisitDescending(child, start, end, revision, ref visitor);
+                if (!goesOn)
+                {
+                    return false;
+                }
+            }
+
+            return true;
+        }
+
+        KeyLeaf leaf = (KeyLeaf)node;
+        int behind = leaf.Count;
+        if (!end.IsEmpty)
+        {
+            Locate(leaf, end, out behind);
+        }
+
+        for (int position = behind - 1; position >= 0; position--)
+        {
+            ReadOnlySpan<byte> key = KeyOf(leaf, position);
+            if (key.SequenceCompareTo(start) < 0)
             {
                 return false;
             }

@@ -29,6 +29,9 @@ internal abstract class KeyNode(long generation)
     /// </summary>
     public long LiveSince;
 
+    /// <summary>Whether it is certain that no key below is live at a revision.</summary>
+    public bool IsEmptyAt(long revision) => Live == 0 && LiveSince <= revision;
+
     protected void CopyCountsTo(KeyNode copy, long generation)
     {
         copy.Generation = generation;

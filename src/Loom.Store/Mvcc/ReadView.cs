@@ -43,8 +43,8 @@ internal readonly struct ReadView(
     /// <summary>The same state for one response that has a bound.</summary>
     public ReadView Within(ResponseBound? response) => new(index, records, revision, compactRevision, response);
 
-    public void Visit<TVisitor>(KeyRange range, long at, ref TVisitor visitor)
-        where TVisitor : struct, IKeyVisitor => Visit(index, range, at <= 0 ? revision : at, ref visitor);
+    public void Visit<TVisitor>(KeyRange range, long at, ref TVisitor visitor, bool isDescending = false)
+        where TVisitor : struct, IKeyVisitor => Visit(index, range, at <= 0 ? revision : at, ref visitor, isDescending);
 
     public bool TryGetLease(ReadOnlySpan<byte> key, in KeyHead head, out long lease)
     {
@@ -100,7 +100,13 @@ internal readonly struct ReadView(
     }
 
     /// <summary>Shared with the applier's walks of history.</summary>
-    internal static void Visit<TVisitor>(KeyIndex index, KeyRange range, long at, ref TVisitor visitor)
+    internal static void Visit<TVisitor>(
+        KeyIndex index,
+        KeyRange range,
+        long at,
+        ref TVisitor visitor,
+        bool isDescending = false
+    )
         where TVisitor : struct, IKeyVisitor
     {
         if (range.IsSingle)
@@ -112,7 +118,13 @@ internal readonly struct ReadView(
         }
         else if (!range.IsEmpty())
         {
-            index.Visit(range.Start.Span, range.IsOpenEnded() ? default : range.End.Span, at, ref visitor);
+            index.Visit(
+                range.Start.Span,
+                range.IsOpenEnded() ? default : range.End.Span,
+                at,
+                ref visitor,
+                isDescending
+            );
         }
     }
 

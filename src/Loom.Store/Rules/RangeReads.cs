@@ -18,18 +18,19 @@ internal static class RangeReads
     /// <summary>A <see cref="ChosenKey"/>, without the key, and the number that sorts it.</summary>
     public const long ChosenBytes = 80;
 
-    /// <summary>Adds the first pairs in key order, up to the limit. False: there may be more.</summary>
+    /// <summary>Adds the first pairs in the order of their keys, ascending or descending, up to the limit. False: there may be more.</summary>
     public static bool InKeyOrder<TState>(RangeQuery query, TState state, List<KeyValue> pairs)
         where TState : IReadState
     {
         KeyRange rest = query.Range;
+        bool isDescending = query.SortOrder == SortOrder.Descend;
         ResponsePage page = new(query.KeysOnly);
         while (true)
         {
             Walk walk = new(page, query.KeysOnly, query.Limit > 0 ? query.Limit - pairs.Count : long.MaxValue);
-            state.Visit(rest, query.Revision.Number, ref walk);
+            state.Visit(rest, query.Revision.Number, ref walk, isDescending);
             page.MoveTo(state, pairs);
-            if (walk.Next is not { } next || rest.IsSingle)
+            if (walk.Last is not { } last || rest.IsSingle)
             {
                 return true;
             }
@@ -39,8 +40,45 @@ internal static class RangeReads
                 return false;
             }
 
-            rest = rest with { Start = next };
+            // As an end, the key 00 would mean "no end". It is the smallest of all keys, so none is left before it.
+            if (isDescending && last is [0])
+            {
+                return true;
+            }
+
+            rest = isDescending ? rest with { End = last } : rest with { Start = (byte[])[.. last, 0] };
         }
+    }
+
+    /// <summary>
+    /// Runs reads of single keys (<see cref="RangeRule.IsGet"/>), and fetches their records together. From a cold disk, the
+    /// records then come side by side, and not one after the other.
+    /// </summary>
+    public static OperationResult[] Together(IReadOnlyList<Operation> gets, IReadState state)
+    {
+        ResponsePage page = new(isKeysOnly: false);
+        List<KeyValue> pairs = new(gets.Count);
+        bool[] exists = new bool[gets.Count];
+        for (int i = 0; i < gets.Count; i++)
+        {
+            RangeQuery query = ((RangeOperation)gets[i]).Query;
+            Finder finder = default;
+            state.Visit(query.Range, query.Revision.Number, ref finder);
+            exists[i] = finder.Head is not null;
+            if (finder.Head is { } head && !page.Add(head, null))
+            {
+                page.MoveTo(state, pairs);
+            }
+        }
+
+        page.MoveTo(state, pairs);
+        OperationResult[] results = new OperationResult[gets.Count];
+        for (int i = 0, next = 0; i < gets.Count; i++)
+        {
+            results[i] = RangeRule.ResultOfGet(exists[i] ? pairs[next++] : null, state.Revision);
+        }
+
+        return results;
     }
 
     /// <summary>
@@ -127,8 +165,8 @@ internal static class RangeReads
     /// <summary>Fills a page.</summary>
     private struct Walk(ResponsePage page, bool isKeysOnly, long limit) : IKeyVisitor
     {
-        /// <summary>Where the next page begins; null: this is the last one.</summary>
-        public byte[]? Next { get; private set; }
+        /// <summary>The key with which the page became full. It is null if the range has ended first.</summary>
+        public byte[]? Last { get; private set; }
 
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
@@ -137,8 +175,18 @@ internal static class RangeReads
                 return true;
             }
 
-            // The smallest key behind this one.
-            Next = [.. key, 0];
+            Last = key.ToArray();
+            return false;
+        }
+    }
+
+    private struct Finder : IKeyVisitor
+    {
+        public KeyHead? Head { get; private set; }
+
+        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
+        {
+            Head = head;
             return false;
         }
     }

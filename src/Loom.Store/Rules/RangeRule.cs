@@ -3,8 +3,8 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// A range query as late etcd 3.5 serves it, its quirks included: the count ignores limit and filters; a sort order or
-/// any filter fetches everything before the cut;
+/// A range query as late etcd 3.5 serves it, its quirks included: the count ignores limit and filters; a sort by anything
+/// but the key, or any filter, looks at everything before the cut;
 /// a sort target without an order sorts ascending, but only what the limit let through in key order.
 /// </summary>
 internal static class RangeRule
@@ -42,15 +42,9 @@ internal static class RangeRule
             return RunChosen(query, OrderOf(query), query.IsFiltered, state);
         }
 
-        if (query.Range.IsSingle && !query.KeysOnly)
+        if (IsGet(query))
         {
-            KeyValue? pair = state.Find(query.Range.Start, query.Revision.Number);
-            return new RangeResult
-            {
-                Revision = revision,
-                KeyValues = pair is null ? [] : [pair],
-                TotalCount = pair is null ? 0 : 1,
-            };
+            return ResultOfGet(state.Find(query.Range.Start, query.Revision.Number), state.Revision);
         }
 
         List<KeyValue> pairs = [];
@@ -68,7 +62,22 @@ internal static class RangeRule
     /// <summary>
     /// Whether the response is chosen among all keys of the range, and does not just follow their order.
     /// </summary>
-    public static bool IsChosen(RangeQuery query) => OrderOf(query) != SortOrder.None || query.IsFiltered;
+    public static bool IsChosen(RangeQuery query) =>
+        query.SortTarget != SortTarget.Key
+        || query.SortOrder is not (SortOrder.None or SortOrder.Ascend or SortOrder.Descend)
+        || query.IsFiltered;
+
+    /// <summary>Whether a query asks for one key with its value, and nothing else.</summary>
+    public static bool IsGet(RangeQuery query) =>
+        query is { Range.IsSingle: true, KeysOnly: false, CountOnly: false } && !IsChosen(query);
+
+    public static RangeResult ResultOfGet(KeyValue? pair, long revision) =>
+        new()
+        {
+            Revision = new Revision(revision),
+            KeyValues = pair is null ? [] : [pair],
+            TotalCount = pair is null ? 0 : 1,
+        };
 
     private static SortOrder OrderOf(RangeQuery query) =>
         query.SortTarget != SortTarget.Key && query.SortOrder == SortOrder.None ? SortOrder.Ascend : query.SortOrder;

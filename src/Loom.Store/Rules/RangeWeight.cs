@@ -20,7 +20,7 @@ internal static class RangeWeight
 
         bool isChosen = RangeRule.IsChosen(query);
         Scale scale = new(query.KeysOnly && query.SortTarget != SortTarget.Value, isChosen ? 0 : query.Limit);
-        state.Visit(query.Range, query.Revision.Number, ref scale);
+        state.Visit(query.Range, query.Revision.Number, ref scale, query.SortOrder == SortOrder.Descend);
         long cut =
             isChosen && query.Limit > 0 && query.SortTarget != SortTarget.Value
                 ? Math.Min(query.Limit, scale.Keys) * scale.Largest

@@ -127,7 +127,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         }
 
         Counter<EveryKey> all = new(default);
-        VisitAll(range, 0, ref all);
+        VisitAll(range, 0, ref all, isDescending: false);
         KeysSeen += all.Keys;
         return all.Keys;
     }
@@ -137,22 +137,22 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
 
     public void Hold(KeyRange range, long revision, long limit, long bytesOfEach) { }
 
-    public void Visit<TVisitor>(KeyRange range, long revision, ref TVisitor visitor)
+    public void Visit<TVisitor>(KeyRange range, long revision, ref TVisitor visitor, bool isDescending = false)
         where TVisitor : struct, IKeyVisitor
     {
         Counter<TVisitor> counter = new(visitor);
-        VisitAll(range, revision, ref counter);
+        VisitAll(range, revision, ref counter, isDescending);
         visitor = counter.Visitor;
         KeysSeen += counter.Keys;
     }
 
-    private void VisitAll<TVisitor>(KeyRange range, long revision, ref TVisitor visitor)
+    private void VisitAll<TVisitor>(KeyRange range, long revision, ref TVisitor visitor, bool isDescending)
         where TVisitor : struct, IKeyVisitor
     {
         if (revision > 0)
         {
             ShowHistory(revision);
-            ReadView.Visit(index, range, revision, ref visitor);
+            ReadView.Visit(index, range, revision, ref visitor, isDescending);
         }
         else if (range.IsSingle)
         {
@@ -167,12 +167,16 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
             List<Change> changes = Batch.Find(range);
             if (changes.Count == 0)
             {
-                index.Visit(range.Start.Span, end, long.MaxValue, ref visitor);
+                index.Visit(range.Start.Span, end, long.MaxValue, ref visitor, isDescending);
                 return;
             }
 
-            Merger<TVisitor> merger = new(changes, visitor);
-            index.Visit(range.Start.Span, end, long.MaxValue, ref merger);
+            Merger<TVisitor> merger = new(
+                isDescending ? [.. Enumerable.Reverse(changes)] : changes,
+                isDescending,
+                visitor
+            );
+            index.Visit(range.Start.Span, end, long.MaxValue, ref merger, isDescending);
             merger.Finish();
             visitor = merger.Visitor;
         }
@@ -310,10 +314,10 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     }
 
     /// <summary>
-    /// Merges the index's walk with the staged changes of the range, both in key order; a staged change hides the
+    /// Merges the index's walk with the staged changes of the range, both in the same order; a staged change hides the
     /// stored version.
     /// </summary>
-    private struct Merger<TVisitor>(List<Change> staged, TVisitor visitor) : IKeyVisitor
+    private struct Merger<TVisitor>(List<Change> staged, bool isDescending, TVisitor visitor) : IKeyVisitor
         where TVisitor : struct, IKeyVisitor
     {
         private int next;
@@ -327,7 +331,7 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
             while (next < staged.Count)
             {
                 int order = staged[next].Key.Span.SequenceCompareTo(key);
-                if (order > 0)
+                if (isDescending ? order < 0 : order > 0)
                 {
                     break;
                 }

@@ -63,17 +63,30 @@ internal static class TransactionRule
         List<bool> path = [];
         Choose(transaction, state, path);
         LoomErrorCode refusal = CheckRanges(transaction, state, path);
-        int at = 0;
         result =
-            refusal == 0 && Run(transaction, state, null, path, ref at, true, out OperationResult[] results) == 0
+            refusal == 0
                 ? new TransactionResult
                 {
                     Revision = new Revision(state.Revision),
                     Succeeded = path[0],
-                    Results = results,
+                    Results = ReadBranch(transaction, state, path),
                 }
                 : null;
         return refusal;
+    }
+
+    private static OperationResult[] ReadBranch(Transaction transaction, IReadState state, List<bool> path)
+    {
+        IReadOnlyList<Operation> reads = Branch(transaction, path[0]);
+        if (reads.Count > 1 && reads.All(static read => read is RangeOperation range && RangeRule.IsGet(range.Query)))
+        {
+            return RangeReads.Together(reads, state);
+        }
+
+        // Only a write can be refused while it runs.
+        int at = 0;
+        _ = Run(transaction, state, null, path, ref at, wantsResult: true, out OperationResult[] results);
+        return results;
     }
 
     private static IReadOnlyList<Operation> Branch(Transaction transaction, bool held) =>
