@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using Loom.Store.Transactions;
@@ -32,6 +33,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 
     /// <summary>The writes that the function has made so far, in their order.</summary>
     public List<Operation> Writes { get; } = [];
+
+    /// <summary>The cursors that pages of this run have returned, each with the place where its first page was read.</summary>
+    public ConcurrentDictionary<string, ReadPosition> Cursors =>
+        LazyInitializer.EnsureInitialized(ref field, static () => []);
 
     /// <summary>The revision of all reads; 0: there was none yet.</summary>
     public long Revision => Volatile.Read(ref revision);

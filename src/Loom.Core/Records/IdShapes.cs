@@ -114,6 +114,8 @@ internal static class IdShapes
 
     private static NotSupportedException Refusal(Type type, string reason) =>
         new(
-            $"{type.Name} {reason}. If it is an id, call LoomKeyTypes.Register<{type.Name}, TValue>(toValue, fromValue) before you create the map."
+            type.Name.Contains("AnonymousType", StringComparison.Ordinal)
+                ? "It is an anonymous type. Write a tuple instead: (x.A, x.B) in place of new { x.A, x.B }."
+                : $"{type.Name} {reason}. If it is an id, call LoomKeyTypes.Register<{type.Name}, TValue>(toValue, fromValue) before you create the map."
         );
 }

@@ -51,7 +51,14 @@ internal sealed class KeyFormat
 
     public string Write(object? key)
     {
-        ArgumentNullException.ThrowIfNull(key);
+        if (key is null)
+        {
+            throw new ArgumentNullException(
+                nameof(key),
+                "A key cannot be null, and an index has no entries for null. To find such records, index whether the value is missing, as in: loan => loan.Returned is null."
+            );
+        }
+
         if (!isTuple)
         {
             return parts[0].Write(key);

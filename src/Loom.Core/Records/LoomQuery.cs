@@ -95,6 +95,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     }
 
     /// <summary>Reads one page of records. All pages that follow from its cursor show the same revision.</summary>
+    /// <remarks>In a transaction, they all see the writes that were made before the first page, and no later ones.</remarks>
     /// <param name="limit">The maximum number of records, from 1 to 10,000. A page also ends when its values have reached 32 MiB.</param>
     /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.NextCursor"/> of the page before, or null for the first page.</param>
     /// <param name="cancellationToken">Stops the call.</param>
@@ -107,10 +108,10 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, MaxPageRecords);
-        Selection<TKey, TValue> rest = selection;
+        Selection<TKey, TValue> rest = selection with { Reader = selection.Reader.Pinned().AsAt(cursor) };
         if (cursor is not null)
         {
-            PageCursor before = PageCursor.Parse(cursor, rest.Range);
+            PageCursor before = PageCursor.Parse(cursor, rest.Range, rest.IsDescending);
             rest = rest with { At = before.Revision, Range = Scan.Behind(rest.Range, before.Key, rest.IsDescending) };
         }
 
@@ -150,7 +151,8 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
 
         return new(records, run.Revision, null);
 
-        LoomPage<TKey, TValue> PageWithMore() => new(records, run.Revision, new PageCursor(run.Revision, last).Write());
+        LoomPage<TKey, TValue> PageWithMore() =>
+            new(records, run.Revision, rest.Reader.Note(new PageCursor(run.Revision, rest.IsDescending, last).Write()));
     }
 
     /// <summary>Counts the records. It reads their values only for <see cref="Where"/>. On an index it counts the entries.</summary>

@@ -8,12 +8,16 @@ namespace Loom.Store.Records;
 /// </summary>
 internal sealed class MapLayout<TKey, TValue>
 {
+    /// <summary>A selector that uses what is not stored shows that at once, so later puts need not pay for a copy.</summary>
+    private const int PutsToCompare = 16;
+
     private readonly Lock gate = new();
 
     // In the order of the indexes. Each gets the id and the value of a record.
     private readonly List<Func<string, TValue, IndexValues>> selectors = [];
     private readonly Func<string, TKey> readKey;
     private RecordFormat<TValue> format;
+    private int comparedPuts;
 
     public MapLayout(
         string name,
@@ -129,6 +133,12 @@ internal sealed class MapLayout<TKey, TValue>
 
         IndexValues[] indexed = [.. Selectors().Select(select => select(id, value))];
         RequireSmall(id, indexed);
+        if (comparedPuts < PutsToCompare)
+        {
+            RequireSameWhenRead(id, bytes, indexed);
+            comparedPuts++;
+        }
+
         return new(bytes, indexed, basis);
     }
 
@@ -223,6 +233,26 @@ internal sealed class MapLayout<TKey, TValue>
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
             throw IndexErrors.SelectorThrew(index, RecordPrefix + id, exception);
+        }
+    }
+
+    /// <summary>
+    /// A put runs the selectors on the caller's object, and a rebuild runs them on a copy. They differ if a selector uses the
+    /// clock, or a member that is not stored. A query that meets such an entry fails too, but much later.
+    /// </summary>
+    private void RequireSameWhenRead(string id, byte[] bytes, IndexValues[] indexed)
+    {
+        TValue copy = format.Serializer.Read(RecordPrefix + id, bytes);
+        for (int i = 0; i < indexed.Length; i++)
+        {
+            IndexLayout index = Indexes.All[i];
+            if (!IndexBatch.AreSame(indexed[i], ValuesIn(index, id, copy)))
+            {
+                throw Values.ValueErrors.Refuse(
+                    $"The index '{index.Name}' of the map '{Name}' gives another value for a record once that is read back",
+                    "Let its selector use only members that are stored: none with [JsonIgnore] or [NotMapped], and no clock."
+                );
+            }
         }
     }
 

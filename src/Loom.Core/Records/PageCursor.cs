@@ -3,21 +3,25 @@ using System.Buffers.Text;
 
 namespace Loom.Store.Records;
 
-/// <summary>Where a page ended: the revision that was read, and the last key.</summary>
-internal readonly record struct PageCursor(Revision Revision, ReadOnlyMemory<byte> Key)
+/// <summary>Where a page ended: the revision that was read, the direction, and the last key.</summary>
+internal readonly record struct PageCursor(Revision Revision, bool IsDescending, ReadOnlyMemory<byte> Key)
 {
+    private const int KeyOffset = sizeof(long) + 1;
+
     /// <summary>A cursor may come from a stranger. It must not lead out of the range of the query.</summary>
-    public static PageCursor Parse(string cursor, KeyRange range)
+    public static PageCursor Parse(string cursor, KeyRange range, bool isDescending)
     {
         byte[] bytes = Base64Url.IsValid(cursor) ? Base64Url.DecodeFromChars(cursor) : [];
-        if (bytes.Length > sizeof(long))
+        if (bytes.Length > KeyOffset)
         {
             PageCursor found = new(
                 new Revision(BinaryPrimitives.ReadInt64BigEndian(bytes)),
-                bytes.AsMemory(sizeof(long))
+                bytes[sizeof(long)] != 0,
+                bytes.AsMemory(KeyOffset)
             );
             if (
                 found.Revision.Number > 0
+                && found.IsDescending == isDescending
                 && found.Key.Span.SequenceCompareTo(range.Start.Span) >= 0
                 && found.Key.Span.SequenceCompareTo(range.End.Span) < 0
             )
@@ -34,9 +38,10 @@ internal readonly record struct PageCursor(Revision Revision, ReadOnlyMemory<byt
 
     public string Write()
     {
-        byte[] bytes = new byte[sizeof(long) + Key.Length];
+        byte[] bytes = new byte[KeyOffset + Key.Length];
         BinaryPrimitives.WriteInt64BigEndian(bytes, Revision.Number);
-        Key.CopyTo(bytes.AsMemory(sizeof(long)));
+        bytes[sizeof(long)] = IsDescending ? (byte)1 : (byte)0;
+        Key.CopyTo(bytes.AsMemory(KeyOffset));
         return Base64Url.EncodeToString(bytes);
     }
 }

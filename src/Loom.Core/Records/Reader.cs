@@ -21,6 +21,25 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
             }
             : this;
 
+    /// <summary>
+    /// For the next page in a transaction: a pinned reader that sees the same own writes as the page that gave the cursor. So a
+    /// loop over pages never meets a record again that it has moved.
+    /// </summary>
+    public Reader AsAt(string? cursor) =>
+        cursor is not null && Transaction?.Cursors.GetValueOrDefault(cursor) is { } first
+            ? this with
+            {
+                At = first,
+            }
+            : this;
+
+    /// <summary>Remembers for <see cref="AsAt"/> which own writes this pinned reader sees, and returns the cursor.</summary>
+    public string Note(string cursor)
+    {
+        Transaction?.Cursors[cursor] = At!;
+        return cursor;
+    }
+
     /// <summary>A pinned reader that sees only what is stored.</summary>
     public Reader BeforeOwnWrites() => At is null ? this : this with { At = At with { Count = 0 } };
 

@@ -23,7 +23,8 @@ internal static class Collections
         declared.IsInterface
         && put is IEnumerable and not string
         && read is IEnumerable
-        && (TypeFacts.IsOfRuntime(put.GetType()) || put.GetType().Name.StartsWith('<'));
+        && (TypeFacts.IsOfRuntime(put.GetType()) || put.GetType().Name.StartsWith('<'))
+        && !StopsBeingASet(declared, put, read);
 
     /// <summary>Whether a field of a collection only holds its elements, perhaps with spare room.</summary>
     public static bool IsStorage(StateField field) =>
@@ -93,6 +94,16 @@ internal static class Collections
             ),
         ];
     }
+
+    /// <summary>
+    /// A list in the place of a set would take an element a second time. That does not matter where the member cannot add, or
+    /// for the entities that EF Core's templates keep in a set, because each of those is another object anyway.
+    /// </summary>
+    private static bool StopsBeingASet(Type declared, object put, object read) =>
+        TypeFacts.Is(declared, typeof(ICollection<>))
+        && IsUnordered(put)
+        && !IsUnordered(read)
+        && TypeFacts.IsComparedByValue(declared.GenericTypeArguments[0]);
 
     private static IEnumerable<DictionaryEntry> EntriesOf(IEnumerable collection, bool hasKeys)
     {

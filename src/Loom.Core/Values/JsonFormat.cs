@@ -16,10 +16,11 @@ internal sealed class JsonFormat(JsonTypeInfo writtenAs, JsonTypeInfo readAs, Fu
             : "A JsonSerializerContext sets only public members. Give it a public getter, and a public setter or a parameter in a [JsonConstructor], which must not change the value. A public field needs IncludeFields.";
 
     public override string FixOfType =>
-        "Give the member a [JsonConverter], or keep its value in a string or in a type of your own. A tuple needs IncludeFields.";
+        "Give the member a [JsonConverter], or keep its value in a string or in a type of your own."
+        + (readAs.Options.IncludeFields ? "" : " A tuple needs IncludeFields.");
 
     public override string FixOfDerived(string baseType, string derived) =>
-        $"Mark {baseType} with [JsonDerivedType(typeof({derived}), \"name\")].";
+        $"Mark {baseType} with [JsonDerivedType(typeof({derived}), \"{derived}\")].";
 
     public override bool HasConverter(Type type) =>
         readAs.Options.TryGetTypeInfo(type, out JsonTypeInfo? info) && info.Kind == JsonTypeInfoKind.None;

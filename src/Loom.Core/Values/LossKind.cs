@@ -9,6 +9,9 @@ internal enum LossKind
     /// <summary>A value comes back as another type, such as its base class.</summary>
     OtherType,
 
+    /// <summary>A value is one of the static instances of its class, and no copy can be equal to it.</summary>
+    StaticInstance,
+
     /// <summary>The serializer cannot make a collection, or gives it other elements or another order.</summary>
     Collection,
 

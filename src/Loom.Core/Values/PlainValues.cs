@@ -84,6 +84,7 @@ internal sealed class PlainValues(JsonSerializerOptions options)
         Constructors constructors = new(type);
         return StateContract.Covers(info)
             && constructors.Marked is null
+            && TypeFacts.InstancesOf(type).Length == 0
             && info.PolymorphismOptions is null
             && HasOnlyHarmlessAttributes(type)
             && !type.IsDefined(typeof(InlineArrayAttribute))

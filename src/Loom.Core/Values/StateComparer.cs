@@ -88,6 +88,11 @@ internal sealed class StateComparer(ValueFormat format)
             return CompareRuntimeValues(declared, put, read);
         }
 
+        if (Array.Exists(TypeFacts.InstancesOf(type), instance => ReferenceEquals(instance.GetValue(null), put)))
+        {
+            return new(LossKind.StaticInstance, declared, type);
+        }
+
         Loss? loss = put is IEnumerable ? CompareCollections(declared, put, read) : CompareFields(put, read);
         return loss is not null && format.HasConverter(type) && put.Equals(read) ? null : loss;
     }

@@ -1,8 +1,14 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+
 namespace Loom.Store.Values;
 
 /// <summary>Sorts types into the few kinds that storing and comparing must tell apart.</summary>
 internal static class TypeFacts
 {
+    private static readonly ConditionalWeakTable<Type, FieldInfo[]> KnownInstances = [];
+
     /// <summary>Whether a type is a number, a string, an enum, a GUID, a date or a time, or such a type that can be null.</summary>
     public static bool IsScalar(Type type)
     {
@@ -28,6 +34,17 @@ internal static class TypeFacts
     /// <summary>Whether a type coordinates threads, as a lock or a semaphore does. Its state is no data.</summary>
     public static bool IsLock(Type type) => type.Namespace == "System.Threading";
 
+    /// <summary>
+    /// The static fields of a class that stands in for an enum, as with <c>Priority.Low</c> and <c>Priority.High</c>, if it
+    /// has no <c>Equals</c>. Code compares with these by reference, which is false for a copy. Other types have none.
+    /// </summary>
+    public static FieldInfo[] InstancesOf(Type type) => KnownInstances.GetValue(type, FindInstances);
+
+    /// <summary>Whether two objects of a type with the same state are equal, as two numbers or two records are.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = StateField.KeptByProps)]
+    public static bool IsComparedByValue(Type type) =>
+        type.IsValueType || type == typeof(string) || type.GetMethod("<Clone>$") is not null;
+
     /// <summary>Whether a type is made from a generic definition such as <c>typeof(List&lt;&gt;)</c>.</summary>
     public static bool Is(Type type, Type definition) =>
         type.IsGenericType && type.GetGenericTypeDefinition() == definition;
@@ -40,4 +57,17 @@ internal static class TypeFacts
 
     /// <summary>The name of a type for a message, without its generic arguments.</summary>
     public static string NameOf(Type type) => (OptionalOf(type) ?? type).Name.Split('`')[0];
+
+    /// <summary>A single static instance, such as <c>Settings.Default</c>, is mostly a start value that no code compares with.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = StateField.KeptByProps)]
+    private static FieldInfo[] FindInstances(Type type)
+    {
+        const BindingFlags Statics =
+            BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.FlattenHierarchy;
+        FieldInfo[] instances = Array.FindAll(type.GetFields(Statics), one =>
+            one.IsInitOnly && one.FieldType != typeof(object) && one.FieldType.IsAssignableFrom(type)
+        );
+        bool equalsByReference = type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType == typeof(object);
+        return instances.Length > 1 && equalsByReference ? instances : [];
+    }
 }

@@ -18,7 +18,13 @@ internal static class ValueErrors
         }
 
         string fix = FixOf(loss, format);
-        if (loss.Member is { } member && loss.Kind is not (LossKind.BrokenText or LossKind.HashCode))
+        if (loss.Member?.Contains('<', StringComparison.Ordinal) == true)
+        {
+            // Only the compiler gives a field such a name, and no attribute can reach it.
+            fix +=
+                " C# keeps this parameter of a primary constructor in a field. If it is a service, pass it to the methods that need it instead.";
+        }
+        else if (loss.Member is { } member && loss.Kind is not (LossKind.BrokenText or LossKind.HashCode))
         {
             fix +=
                 $" Only if {member} need not be stored, like a cache or pending events, mark it with {format.IgnoreAttribute}.";
@@ -33,6 +39,8 @@ internal static class ValueErrors
         return loss.Kind switch
         {
             LossKind.OtherType => $"it is declared as {TypeFacts.NameOf(loss.Declared)} and holds a {actual}",
+            LossKind.StaticInstance =>
+                $"it is a static instance of {actual}, and the copy that a read makes is not equal to it",
             LossKind.Collection => $"a {actual} is not read back with the same elements in the same order",
             LossKind.Comparer => $"the comparer of its {actual} would be lost",
             LossKind.BesideElements => "only the elements of a collection are stored",
@@ -51,9 +59,17 @@ internal static class ValueErrors
         {
             LossKind.OtherType when loss.Declared == typeof(object) =>
                 "Loom stores no names of types, so declare it with its real type. For any JSON, use JsonElement or JsonNode.",
+
+            // The application cannot name a class that another library hides.
+            LossKind.OtherType
+                when !loss.Actual.IsVisible
+                    && loss.Actual.Assembly != format.Declared.Assembly
+                    && loss.Actual.Assembly == loss.Declared.Assembly => format.FixOfType,
             LossKind.OtherType when TypeFacts.IsOfRuntime(TypeFacts.OptionalOf(loss.Declared) ?? loss.Declared) =>
                 "Declare it with its real type.",
             LossKind.OtherType => format.FixOfDerived(TypeFacts.NameOf(loss.Declared), TypeFacts.NameOf(loss.Actual)),
+            LossKind.StaticInstance =>
+                $"Declare {TypeFacts.NameOf(loss.Actual)} as a record or an enum, so that it is compared by value.",
             LossKind.Collection => "Keep the elements in a List, an array, a HashSet or a Dictionary.",
             LossKind.Comparer =>
                 "Declare it as a class that sets the comparer, such as: class Tags() : HashSet<string>(StringComparer.OrdinalIgnoreCase).",
@@ -63,7 +79,8 @@ internal static class ValueErrors
             LossKind.BrokenText => "Cut text only between whole characters, or store it as bytes.",
             LossKind.Cycle => "Keep the id of that object in its place.",
             LossKind.NoFormat => format.FixOfType,
-            LossKind.Throws => "Correct what throws.",
+            LossKind.Throws =>
+                "The inner exception shows where. Change the getter, constructor or converter that throws there.",
             _ => format.FixOfMember,
         };
 }

@@ -69,7 +69,7 @@ internal static partial class CommonTypes
         ),
         Both("List", new List<int>(100) { 2, 1 }, Join),
         Both<IReadOnlyList<int>>("IReadOnlyList", [2, 1], Join),
-        Both<ICollection<int>>("HashSet behind ICollection", new HashSet<int> { 2, 1 }, Join),
+        Neither<ICollection<int>>("HashSet behind ICollection", new HashSet<int> { 2, 1 }, Join),
         Both("ImmutableArray", ImmutableArray.Create(2, 1), numbers => Join(numbers)),
         Both("Queue", new Queue<int>([2, 1]), Join),
         Neither("Stack", new Stack<int>([2, 1]), Join),
