@@ -48,7 +48,8 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
             return next(context);
         }
 
-        MeasuredRequests requests = new(context.Request.BodyReader, shape, budget.Of(context), limits.BodyTimeout);
+        RequestBudget room = shape.IsOfLoomClient ? budget.ForLoomClient() : budget;
+        MeasuredRequests requests = new(context.Request.BodyReader, shape, room.Of(context), limits.BodyTimeout);
         context.Features.Set<IRequestBodyPipeFeature>(requests);
         PacedResponse response = new(
             context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(),

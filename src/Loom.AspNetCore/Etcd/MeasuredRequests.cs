@@ -179,7 +179,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
             Give();
 
             // Only a transaction has honest reasons for many fields, and etcd's words for too many.
-            throw shape.Type == Loom.Client.Protos.Etcd.TxnRequest.Descriptor
+            throw shape.Type == Loom.Client.Protos.Etcd.TxnRequest.Descriptor || shape.IsOfLoomClient
                 ? EtcdError.Refused(LoomErrorCode.TooManyOperations)
                 : new RpcException(
                     new Status(

@@ -14,6 +14,9 @@ internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
     private readonly Lock gate = new();
     private readonly ConnectionBytes taken = new();
 
+    /// <summary>The most that the requests of one connection may hold.</summary>
+    public long Share => Math.Min(bytes, share);
+
     public long Taken => taken.Total;
 
     /// <summary>A room of a part of the memory that the process may use. One connection may hold half of it.</summary>

@@ -1,3 +1,5 @@
+using Loom.Store.Model;
+
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
@@ -28,6 +30,9 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
     private const int PlainParts = 65_536;
     private const int PartsPerOperation = 32;
 
+    /// <summary>A put with its lease and its indexed values has six fields, and a condition has five.</summary>
+    private const int PartsPerLoomOperation = 8;
+
     /// <summary>Of the process's memory, and so many of the largest requests in any case.</summary>
     private const int PartOfMemory = 16;
     private const int LargestAtATime = 4;
@@ -49,6 +54,17 @@ internal sealed class RequestBudget(int maxJsonBytes, int maxParts, MemoryBudget
 
     /// <summary>The same room, with other limits for one request.</summary>
     public RequestBudget With(int jsonBytes, int parts) => new(jsonBytes, parts, budget);
+
+    /// <summary>
+    /// The same room for Loom.Client, whose transactions are not bound by etcd's limit of operations. A server with little
+    /// memory allows only as many parts as one connection has room for.
+    /// </summary>
+    public RequestBudget ForLoomClient()
+    {
+        long fitting = (budget.Share - maxJsonBytes - MemoryBudget.FreeBytes) / BytesPerPart;
+        long wanted = (long)OperationLimits.MaxOperations * PartsPerLoomOperation;
+        return With(maxJsonBytes, (int)Math.Max(maxParts, Math.Min(fitting, wanted)));
+    }
 
     /// <summary>The same room for one call, which counts towards the share of its connection.</summary>
     public RequestBudget Of(HttpContext call) => new(maxJsonBytes, maxParts, budget, call.Connection.Id ?? "");

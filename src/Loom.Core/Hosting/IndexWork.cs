@@ -33,6 +33,11 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
 
         mayHaveDuplicates |=
             await builder.IndexPendingAsync(ct).ConfigureAwait(false) > 0 || stored.Duplicates is not null;
+        if (failedAt is null && builder.PendingFault?.Text != stored.Problem)
+        {
+            await ReportAsync(builder.PendingFault, stored, ct).ConfigureAwait(false);
+        }
+
         if (index.Definition.IsUnique && mayHaveDuplicates && IsDue(searchedAt))
         {
             UniqueViolationException? duplicates = await builder.FindDuplicatesAsync(ct).ConfigureAwait(false);
@@ -78,17 +83,23 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
         catch (LoomException problem) when (IsOfRecord(problem))
         {
             failedAt = Stopwatch.GetTimestamp();
-            await builder.NoteAsync(MapKeys.Problem, problem.Text, ct).ConfigureAwait(false);
-            if (problem.Text != stored.Problem)
-            {
-                log?.LogError(
-                    StoreEvents.IndexNotBuilt,
-                    "The index {Index} of the map {Map} cannot be built, or compared with its records. This is tried again: {Message}",
-                    index.Name,
-                    map.Name,
-                    problem.Message
-                );
-            }
+            await ReportAsync(problem, stored, ct).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Keeps a problem where queries and the doctor find it, and logs it once. Null says that it is gone.</summary>
+    private async Task ReportAsync(LoomException? problem, StoredIndex stored, CancellationToken ct)
+    {
+        await builder.NoteAsync(MapKeys.Problem, problem?.Text, ct).ConfigureAwait(false);
+        if (problem is not null && problem.Text != stored.Problem)
+        {
+            log?.LogError(
+                StoreEvents.IndexNotBuilt,
+                "The index {Index} of the map {Map} cannot be built, or compared with its records. This is tried again: {Message}",
+                index.Name,
+                map.Name,
+                problem.Message
+            );
         }
     }
 

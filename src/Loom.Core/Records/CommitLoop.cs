@@ -22,6 +22,9 @@ internal readonly record struct CommitLoop(
     /// <summary>How long the call may wait for its turn and try again.</summary>
     public TimeSpan Timeout { get; init; } = Attempts.DefaultTimeout;
 
+    /// <summary>The fence that <see cref="Send"/> adds, if it is that of a lock.</summary>
+    public FencedStore? Fence { get; init; }
+
     /// <summary>The key that the function changes, if the caller knows it. The call then queues before its first run.</summary>
     public string? Key { get; init; }
 
@@ -173,7 +176,7 @@ internal readonly record struct CommitLoop(
     }
 
     /// <summary>Null: this run does not count, and the next one may begin.</summary>
-    private static async ValueTask<Commit?> TryBuildAsync(
+    private async ValueTask<Commit?> TryBuildAsync(
         TransactionReads reads,
         Delegate function,
         Attempts attempts,
@@ -181,7 +184,7 @@ internal readonly record struct CommitLoop(
     )
     {
         ct.ThrowIfCancellationRequested();
-        LoomTransaction builder = new(reads);
+        LoomTransaction builder = new(reads) { Fence = Fence };
         try
         {
             await CallAsync(function, builder).ConfigureAwait(false);

@@ -58,7 +58,7 @@ internal sealed class IndexBatch
     /// </summary>
     public bool Differs(KeyValue record) =>
         !IsPending(record)
-        && index.TryValuesOf(record) is { } values
+        && index.TryValuesOf(record, out _) is { } values
         && !AreSame(values, stored.GetValueOrDefault(IdOf(record)));
 
     private string IdOf(KeyValue record) => KeyText.Of(keys.IdOf(record.Key));

@@ -15,6 +15,9 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
     private const int MaxRequestBytes = 512 << 10;
     private const int PendingStep = 100;
 
+    /// <summary>Why a record has stayed pending in the last <see cref="IndexPendingAsync"/>, or null if none is at fault.</summary>
+    public LoomException? PendingFault { get; private set; }
+
     private MapKeys Keys => map.Keys;
 
     /// <summary>
@@ -57,6 +60,7 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
     public async Task<long> IndexPendingAsync(CancellationToken ct)
     {
         long indexed = 0;
+        PendingFault = null;
         KeyRange marks = Keys.Pending(index.Id);
         RangeQuery first = new(marks) { Limit = PendingStep, KeysOnly = true };
         await foreach (
@@ -78,7 +82,9 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
         List<(KeyValue Record, IndexValues Values)> readable = [];
         foreach (KeyValue record in found.OfType<KeyValue>())
         {
-            if (index.TryValuesOf(record) is { } values && IndexBatch.AreSame(values, index.TryValuesOf(record)))
+            IndexValues? values = index.TryValuesOf(record, out LoomException? fault);
+            PendingFault ??= fault;
+            if (values is not null && IndexBatch.AreSame(values, index.TryValuesOf(record, out _)))
             {
                 readable.Add((record, values));
             }

@@ -41,15 +41,23 @@ internal sealed partial class IndexLayout(IndexDefinition definition, Func<KeyVa
     /// <exception cref="LoomException">UnreadableRecord, also if the selector throws. OutdatedMap: it has a higher version.</exception>
     public IndexValues ValuesOf(KeyValue record) => valuesOfStored(record);
 
-    /// <summary>Returns null if this process cannot read the record, or its selector throws.</summary>
-    public IndexValues? TryValuesOf(KeyValue record)
+    /// <summary>Whether an error of <see cref="ValuesOf"/> says that a record must be corrected before it can be indexed.</summary>
+    public static bool HasNoValues(LoomException error) =>
+        error.Code is LoomErrorCode.UnreadableRecord or LoomErrorCode.RequestTooLarge;
+
+    /// <summary>Returns null if this process cannot read the record, its selector throws, or its values are too large.</summary>
+    /// <param name="record">The stored record.</param>
+    /// <param name="fault">What is wrong with it. A higher version is no fault, because a newer process will index it.</param>
+    public IndexValues? TryValuesOf(KeyValue record, out LoomException? fault)
     {
+        fault = null;
         try
         {
             return valuesOfStored(record);
         }
-        catch (LoomException error) when (error.Code is LoomErrorCode.UnreadableRecord or LoomErrorCode.OutdatedMap)
+        catch (LoomException error) when (HasNoValues(error) || error.Code == LoomErrorCode.OutdatedMap)
         {
+            fault = HasNoValues(error) ? error : null;
             return null;
         }
     }

@@ -88,7 +88,7 @@ internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, RangeQuery q
                 {
                     replaced[some[i]] = records[i] is { } record ? index.ValuesOf(record) : new(index.Id, []);
                 }
-                catch (LoomException error) when (error.Code == LoomErrorCode.UnreadableRecord)
+                catch (LoomException error) when (IndexLayout.HasNoValues(error))
                 {
                     // It has no value that a query could ask for. One that reaches its old entries reports it, and the others go on.
                     replaced.Remove(some[i]);

@@ -40,6 +40,11 @@ public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TVa
         await definitions.DefineAsync(index, cancellationToken).ConfigureAwait(false);
         long indexed = await builder.BuildAsync(cancellationToken).ConfigureAwait(false);
 
+        if (builder.PendingFault is { } fault)
+        {
+            throw fault;
+        }
+
         // In a host, the old form stays while older processes use it.
         if (!Source.Map.Indexes.IsDeclared)
         {

@@ -56,6 +56,8 @@ public partial class LoomMap<
 
     internal ILoomStore Store => writer.Store;
 
+    internal FencedStore? Fence => writer.Fence;
+
     MapIndexes ILoomMap.Indexes => Layout.Indexes;
 
     ILoomStore ILoomMap.Store => Store;
@@ -64,6 +66,7 @@ public partial class LoomMap<
     /// The same map with the same indexes, whose writes stand under a fence. They throw
     /// <see cref="FenceLostException"/> and change nothing once the lock is lost.
     /// </summary>
+    /// <remarks>A transaction that writes such a map must stand under the same fence: call <c>CommitAsync</c> on the fence.</remarks>
     /// <param name="fence">For example <see cref="LockHandle.Fenced"/>.</param>
     public LoomMap<TKey, TValue> WithFence(FencedStore fence) => new(Writer.Of(fence), Layout);
 

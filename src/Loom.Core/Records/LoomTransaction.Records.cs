@@ -4,7 +4,7 @@ using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 
 namespace Loom;
 
-// String keys, typed values and maps. The store and the fence of the transaction count, not those of a map.
+// String keys, typed values and maps. The store of the transaction counts, not that of a map.
 public sealed partial class LoomTransaction
 {
     /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte})"/>
@@ -123,6 +123,7 @@ public sealed partial class LoomTransaction
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
+        RequireFence(map.Fence);
         PutRecord(map.Layout, key, value, Named(lease));
     }
 
@@ -140,6 +141,7 @@ public sealed partial class LoomTransaction
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
+        RequireFence(map.Fence);
         PutRecord(map.Layout, key, value, LeaseFor(map.Name, timeToLive));
     }
 
@@ -160,6 +162,7 @@ public sealed partial class LoomTransaction
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
+        RequireFence(map.Fence);
         string id = map.Layout.IdOf(key);
         NewRecord next = map.Layout.Prepare(id, value);
         LeaseId lease = LeaseFor(map.Name, timeToLive ?? Timeout.InfiniteTimeSpan);
@@ -177,6 +180,7 @@ public sealed partial class LoomTransaction
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
+        RequireFence(map.Fence);
         Write(map.Layout, map.Layout.IdOf(key), null, null);
     }
 
@@ -212,6 +216,7 @@ public sealed partial class LoomTransaction
     {
         ArgumentNullException.ThrowIfNull(map);
         ArgumentNullException.ThrowIfNull(update);
+        RequireFence(map.Fence);
         string id = map.Layout.IdOf(key);
         return Reads.PlanAsync(at => Updates.OfRecordAsync(Reader with { At = at }, map.Layout, id, update)).AsTask();
     }

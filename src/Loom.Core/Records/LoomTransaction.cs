@@ -21,6 +21,9 @@ public sealed partial class LoomTransaction
 
     internal TransactionReads Reads { get; }
 
+    /// <summary>The fence of the lock under which the transaction commits, if there is one.</summary>
+    internal FencedStore? Fence { get; init; }
+
     /// <summary>A write depends on the date, and the store did not know the date of the cluster yet. The function then runs once more.</summary>
     internal bool LacksDate { get; set; }
 
@@ -86,6 +89,15 @@ public sealed partial class LoomTransaction
             Operation[] all = writes.Count == 0 ? [write] : LastWrites.Flat([.. writes, write]);
             writes.Clear();
             writes.AddRange(all);
+        }
+    }
+
+    /// <summary>Refuses a write to a map with a fence that the commit would not check.</summary>
+    internal void RequireFence(FencedStore? ofMap)
+    {
+        if (ofMap is not null && !ofMap.Token.Equals(Fence?.Token))
+        {
+            throw TransactionErrors.LacksFence();
         }
     }
 

@@ -17,6 +17,7 @@ internal static class QueryDelete
 
         if (selection.Reader.Owner is { } running)
         {
+            running.RequireFence(selection.Writer.Fence);
             return await AddAsync(running, selection, ct).ConfigureAwait(false);
         }
 

@@ -10,10 +10,13 @@ internal readonly record struct Writer(ILoomKeys Keys)
     /// <summary>How long a write that reads first may wait for other callers of its key, and retry.</summary>
     public TimeSpan Timeout { get; init; } = Attempts.DefaultTimeout;
 
+    public FencedStore? Fence => Keys as FencedStore;
+
     public CommitLoop Loop =>
         new(Store, Keys is FencedStore fence ? (built, ct) => new(fence.TransactAsync(built, null, ct)) : null)
         {
             Timeout = Timeout,
+            Fence = Fence,
         };
 
     public static Writer Of(ILoomKeys store) => new(store ?? throw new ArgumentNullException(nameof(store)));

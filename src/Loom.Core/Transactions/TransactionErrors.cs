@@ -39,6 +39,11 @@ internal static class TransactionErrors
             $"The function of a transaction made {what}, which the commit cannot protect. Nothing was applied. Read through the transaction, or read before it begins."
         );
 
+    public static InvalidOperationException LacksFence() =>
+        new(
+            "The transaction writes a map that has a fence (WithFence), but does not stand under that fence. So it could commit after the lock is lost. Nothing was applied. Call CommitAsync on the fence, as in hold.Fenced.CommitAsync(...)."
+        );
+
     public static InvalidOperationException WritesDirectly() =>
         new(
             "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete, or a call that takes t, such as Enqueue(t, ...). Take a lock or a lease before the transaction."

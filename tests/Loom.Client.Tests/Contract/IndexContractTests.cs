@@ -39,6 +39,14 @@ internal sealed class IndexContractTests(StoreKind kind) : ContractFixture(kind)
     }
 
     [Test]
+    public async Task A_transaction_writes_twenty_thousand_keys()
+    {
+        await Store.CommitAsync(t => Enumerable.Range(0, 20_000).ToList().ForEach(i => t.Put($"{Prefix}{i}", i)));
+
+        Assert.That((await Store.DeleteAsync(KeyRange.Prefix(Prefix))).DeletedCount, Is.EqualTo(20_000));
+    }
+
+    [Test]
     public async Task A_transaction_reads_and_writes_a_thousand_records_with_two_indexes()
     {
         LoomMap<int, int> map = Store.Map<int, int>(Prefix + "m");

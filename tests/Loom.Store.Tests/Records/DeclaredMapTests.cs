@@ -42,6 +42,29 @@ internal sealed class DeclaredMapTests
         Assert.That(test.Store.Entries("users"), Has.Length.EqualTo(1200));
     }
 
+    [TestCase(null, TestName = "A_pending_record_for_which_the_selector_throws_is_named")]
+    [TestCase(70_000, TestName = "A_pending_record_with_too_large_a_value_is_named")]
+    public async Task A_pending_record_that_cannot_be_indexed_is_named(int? emailLength)
+    {
+        await using LoomTestStore test = new();
+        await using Application old = await StartAsync(test.StartProcess(), _ => { });
+        await using Application next = await StartAsync(test.StartProcess(), users =>
+            users.ByEmail = users.AddIndex("email", user => user.Email!.Trim())
+        );
+        await UntilIndexesAsync(test.Store, "email built");
+
+        await old.Users.PutAsync(1, new User(emailLength is { } length ? new string('x', length) : null, 1));
+        await old.Users.PutAsync(2, new User("bob", 1));
+
+        Assert.That(await next.Users.ByEmail.EqualTo("bob").CountAsync(), Is.EqualTo(1));
+        await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is not null, "the problem is noted");
+        Assert.That(IndexesOf(test.Store)[0].Problem, Does.Contain(RecordKey("users", 1)));
+        Assert.That(() => next.Users.ByEmail.RebuildAsync(), Throws.InstanceOf<LoomException>());
+
+        await old.Users.PutAsync(1, new User("ann", 1));
+        await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is null, "the problem is gone");
+    }
+
     [Test]
     public async Task A_deployment_drops_a_unique_index_only_if_it_says_so()
     {

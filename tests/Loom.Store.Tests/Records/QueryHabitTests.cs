@@ -83,6 +83,31 @@ internal sealed class QueryHabitTests
         Assert.That(await both.EqualTo(("t", null)).CountAsync(), Is.EqualTo(1));
     }
 
+    [Test]
+    public async Task A_transaction_writes_a_fenced_map_only_under_its_fence()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        FencedStore fence = new(store, new FencingToken(0, await store.PutAsync("lock", 1), "lock"u8.ToArray()));
+        LoomMap<int, int> map = store.Map<int, int>("m").WithFence(fence);
+        Func<LoomTransaction, Task>[] writes =
+        [
+            t => Task.Run(() => t.Insert(map, 1, 1)),
+            t => Task.Run(() => t.Put(map, 1, 2)),
+            t => Task.Run(() => t.Put(map, 1, 2, TimeSpan.FromDays(1))),
+            t => t.UpdateAsync(map, 1, old => old + 1),
+            t => t.Query(map.All()).DeleteAsync(),
+            t => Task.Run(() => t.Delete(map, 1)),
+        ];
+        foreach (Func<LoomTransaction, Task> write in writes)
+        {
+            await Assert.ThatAsync(
+                () => store.CommitAsync(write),
+                Throws.InvalidOperationException.With.Message.Contains("Call CommitAsync on the fence")
+            );
+            await fence.CommitAsync(write);
+        }
+    }
+
     internal sealed class Loan
     {
         public string Title { get; set; } = "t";
