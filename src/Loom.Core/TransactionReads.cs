@@ -14,7 +14,6 @@ namespace Loom;
 internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 {
     private static readonly AsyncLocal<TransactionReads?> Running = new();
-    private static readonly NestedOperation Unplanned = new(new Transaction([], [], []));
 
     private volatile bool hasEnded;
     private long revision;
@@ -32,7 +31,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     public ReadSet Set { get; } = new();
 
     /// <summary>The writes that the function has made so far, in their order.</summary>
-    public List<Operation> Writes { get; } = [];
+    public WriteList Writes { get; } = new();
 
     /// <summary>The cursors that pages of this run have returned, each with the place where its first page was read.</summary>
     public ConcurrentDictionary<string, ReadPosition> Cursors =>
@@ -124,7 +123,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         {
             // A synchronous read may follow, and must not find this write unknown.
             ReadPosition at = Begin(store) with { IsSynchronous = store is ILoomLocalStore };
-            Writes.Add(Unplanned);
+            Writes.Reserve();
             ValueTask<T> filling = FillAsync(at, plan);
             if (filling.IsCompletedSuccessfully)
             {
@@ -147,6 +146,34 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             return read.IsCompleted ? read.Result : throw new UnreachableException("A local read waits.");
 #pragma warning restore RS0030
         }
+    }
+
+    /// <summary>Reads one key. The run remembers it, because a put of that key will need the old value again.</summary>
+    /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="at">Null: where the function is now.</param>
+    public async ValueTask<KeyValue?> GetAsync(ILoomStore source, ReadOnlyMemory<byte> key, ReadPosition? at = null)
+    {
+        at ??= Begin(source);
+        await WaitForWritesAsync(at).ConfigureAwait(false);
+        KeyRange range = KeyRange.Single(key);
+        Operation[] own;
+        IReadOnlyList<KeyValue>? stored;
+        lock (Gate)
+        {
+            ThrowIfEnded();
+            own = OwnWrites.Within(range, at);
+            stored = source == store ? Set.Recall(range) : null;
+        }
+
+        if (stored is null)
+        {
+            RangeQuery query = new(range) { Revision = new Revision(Revision) };
+            stored = (await FetchPinnedAsync(source, [query], at).ConfigureAwait(false))[0].KeyValues;
+            Protect(range, stored, stored.Count, remembers: source == store);
+        }
+
+        return (own.Length == 0 ? stored : OwnWrites.Apply(own, range, stored)) is [{ } pair] ? pair : null;
     }
 
     /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
@@ -229,7 +256,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             }
         }
 
-        ReadPosition stored = new([], 0, Task.CompletedTask) { IsSynchronous = source is ILoomLocalStore };
+        ReadPosition stored = new(Writes, 0, Task.CompletedTask) { IsSynchronous = source is ILoomLocalStore };
         await ReadAsync(source, [new(range) { CountOnly = true }], stored).ConfigureAwait(false);
         lock (Gate)
         {
@@ -240,7 +267,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     /// <summary>The revision of this run cannot serve it. The function runs again, even if it catches the error.</summary>
     public void Repeat() => MustRepeat = true;
 
-    private void Protect(RangeMerge merge, RangeResult stored, bool remembers)
+    private void Protect(KeyRange seen, IReadOnlyList<KeyValue> pairs, long count, bool remembers)
     {
         lock (Gate)
         {
@@ -248,8 +275,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             ThrowIfEnded();
             if (Set.Count <= ReadSet.MaxConditions)
             {
-                Set.Add(merge.Seen(stored), stored.KeyValues, merge.CountSeen(stored), Revision);
-                Set.Remember(remembers ? stored.KeyValues : []);
+                Set.Add(seen, pairs, count, Revision);
+                Set.Remember(remembers ? pairs : []);
             }
 
             if (Set.Count > ReadSet.MaxConditions)
@@ -289,7 +316,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             (Operation write, T result) = await plan(at).ConfigureAwait(false);
             lock (Gate)
             {
-                at.Writes[at.Count] = write;
+                at.Writes.Fill(at.Count, write);
             }
 
             return result;
@@ -314,7 +341,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
                 fetches[i] = merges[i].ToFetch();
             }
 
-            // Each write of a map without indexes asks for the same absent key, and an update for the key that it has read.
+            // Through a client, a key that the run has read before costs no second request.
             if (
                 source == store
                 && queries.Length > 0
@@ -329,8 +356,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         for (int i = 0; i < results.Length; i++)
         {
             Protect(
-                merges[i],
-                results[i],
+                merges[i].Seen(results[i]),
+                results[i].KeyValues,
+                merges[i].CountSeen(results[i]),
                 remembers: source == store && store is not ILoomLocalStore && !fetches[i].KeysOnly
             );
             results[i] = merges[i].ResultOf(results[i], Revision);

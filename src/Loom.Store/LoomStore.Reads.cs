@@ -48,11 +48,9 @@ public sealed partial class LoomStore
         CancellationToken cancellationToken = default
     )
     {
-        if (TransactionReads.Current is not null)
+        if (TransactionReads.Current is { } transaction)
         {
-            RangeResult read = await RangeAsync(KeyRange.Single(key), consistency, cancellationToken)
-                .ConfigureAwait(false);
-            return read.KeyValues is [{ } pair] ? pair : null;
+            return await transaction.GetAsync(this, key).ConfigureAwait(false);
         }
 
         await Access

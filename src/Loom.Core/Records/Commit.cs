@@ -6,7 +6,7 @@ namespace Loom.Store.Records;
 /// <summary>What one run of a function has read and written, as one transaction for the store. The reads become its conditions (X1).</summary>
 internal sealed class Commit(LoomTransaction run)
 {
-    private readonly IReadOnlyList<Operation> writes = LastWrites.Of(run.Reads.Writes);
+    private readonly IReadOnlyList<Operation> writes = LastWrites.Of(run.Reads.Writes.All);
     private readonly ReadSet reads = run.Reads.Set;
 
     public bool IsEmpty => writes.Count == 0;

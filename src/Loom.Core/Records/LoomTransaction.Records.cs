@@ -239,7 +239,8 @@ public sealed partial class LoomTransaction
         Write(map, id, map.Prepare(id, value, BasisOf(map.KeyOf(id))), lease);
     }
 
-    private void Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, LeaseId? lease)
+    /// <summary>Puts a record that is serialized already, or deletes it.</summary>
+    internal void Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, LeaseId? lease)
     {
         if (map.Version == 1 && next is not { Basis: not 0 } && WasAbsent(map.VersionKey))
         {

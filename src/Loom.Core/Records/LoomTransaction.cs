@@ -85,10 +85,8 @@ public sealed partial class LoomTransaction
     {
         lock (Reads.Gate)
         {
-            List<Operation> writes = Reads.Writes;
-            Operation[] all = writes.Count == 0 ? [write] : LastWrites.Flat([.. writes, write]);
-            writes.Clear();
-            writes.AddRange(all);
+            WriteList writes = Reads.Writes;
+            writes.ReplaceAll(writes.Count == 0 ? [write] : LastWrites.Flat([.. writes.All, write]));
         }
     }
 

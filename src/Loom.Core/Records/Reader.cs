@@ -69,8 +69,7 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
         Transaction is null ? Store.GetAsync(key, consistency, ct) : GetAsync(key);
 
     /// <summary>For a transaction, which has its own consistency and token.</summary>
-    public async ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key) =>
-        FirstOf(await Transaction!.RangeAsync(Store, KeyRange.Single(key), At).ConfigureAwait(false));
+    public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key) => Transaction!.GetAsync(Store, key, At);
 
     /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte}, ReadConsistency, CancellationToken)"/>
     public ValueTask<RangeResult> RangeAsync(RangeQuery query, ReadConsistency consistency, CancellationToken ct) =>

@@ -17,7 +17,7 @@ internal static class LastWrites
     /// <summary>The same operations, in which each write that a later one replaces does nothing.</summary>
     public static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> branch)
     {
-        if (branch.Count < 2)
+        if (branch.Count < 2 || AreApart(branch))
         {
             return branch;
         }
@@ -29,7 +29,7 @@ internal static class LastWrites
         List<int> ofRanges = [];
         for (int later = 0; later < writes.Count; later++)
         {
-            List<int> peers = KeyOf(writes[later]) is { } key
+            List<int> peers = WriteList.KeyOf(writes[later]) is { } key
                 ? CollectionsMarshal.GetValueRefOrAddDefault(ofKeys, key, out _) ??= []
                 : ofRanges;
             if (peers == ofRanges && writes[later] is not DeleteOperation)
@@ -49,10 +49,20 @@ internal static class LastWrites
         return Replace(branch, new Queue<Operation>(writes));
     }
 
-    private static KeyRange? KeyOf(Operation write) =>
-        write is PutOperation put ? KeyRange.Single(put.Key)
-        : write is DeleteOperation { Range.IsSingle: true } delete ? delete.Range
-        : null;
+    /// <summary>Whether each write is of a key of its own, as in most transactions.</summary>
+    private static bool AreApart(IReadOnlyList<Operation> branch)
+    {
+        HashSet<KeyRange> keys = new(branch.Count);
+        foreach (Operation write in branch.Each())
+        {
+            if (WriteList.KeyOf(write) is not { } key || !keys.Add(key))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     private static (Operation Earlier, Operation Later) Resolve(Operation earlier, Operation later) =>
         (earlier, later) switch

@@ -11,7 +11,7 @@ internal static class OwnWrites
     /// <summary>The puts and deletes of a branch that may change the range, in their order.</summary>
     /// <exception cref="InvalidOperationException">One of them depends on the conditions of a nested transaction.</exception>
     public static Operation[] Within(KeyRange range, ReadPosition at) =>
-        at.Count == 0 ? [] : [.. Find(range, at.Writes.Take(at.Count), isConditional: false)];
+        at.Count == 0 ? [] : [.. Find(range, at.Writes.Near(range, at.Count), isConditional: false)];
 
     /// <summary>How many stored keys the writes can delete; null: any number.</summary>
     public static int? MostDeleted(Operation[] writes) =>

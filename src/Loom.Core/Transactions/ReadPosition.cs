@@ -4,7 +4,7 @@ namespace Loom.Store.Transactions;
 /// <param name="Writes">The writes of the function.</param>
 /// <param name="Count">How many of them it had made.</param>
 /// <param name="Planned">Completes when all of those are known. A write of a map first reads what it replaces.</param>
-internal sealed record ReadPosition(List<Operation> Writes, int Count, Task Planned)
+internal sealed record ReadPosition(WriteList Writes, int Count, Task Planned)
 {
     /// <summary>The function has made a synchronous call on a local store. Its thread waits for the disk, if it must.</summary>
     public bool IsSynchronous { get; init; }

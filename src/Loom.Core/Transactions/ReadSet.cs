@@ -43,7 +43,7 @@ internal sealed class ReadSet
         : kept?.GetValueOrDefault(key) is { } pair ? [pair]
         : null;
 
-    /// <summary>A put after a read needs the old value again. Through a client that would be one more request.</summary>
+    /// <summary>A put after a read needs the old value again. That would be one more read, or through a client one more request.</summary>
     public void Remember(IReadOnlyList<KeyValue> pairs)
     {
         for (int i = 0; i < pairs.Count && (keptBytes += pairs[i].Value.Length) <= MaxKeptBytes; i++)

@@ -178,6 +178,10 @@ public sealed class KeyIndexTests
             Collector walk = new(seen, int.MaxValue);
             index.Visit(Key(250), Key(9250), revision, ref walk);
             Assert.That((seen.Count, index.Count(Key(250), Key(9250), revision)), Is.EqualTo((expected, expected)));
+
+            Collector backwards = new([], int.MaxValue);
+            index.Visit(Key(250), Key(9250), revision, ref backwards, isDescending: true);
+            Assert.That(backwards.Seen.Select(one => one.At).Reverse(), Is.EqualTo(seen.Select(one => one.At)));
         }
     }
 
@@ -344,6 +348,10 @@ public sealed class KeyIndexTests
         Assert.That(collector.Seen.Zip(expected).All(p => p.First.Key.AsSpan().SequenceEqual(p.Second.Key)), Is.True);
         Assert.That(index.Count(start, end, revision), Is.EqualTo(expected.Count));
         Assert.That(Find(index, start, revision), Is.EqualTo(model.LiveAt(start, revision)));
+
+        Collector backwards = new([], int.MaxValue);
+        index.Visit(start, end, revision, ref backwards, isDescending: true);
+        Assert.That(backwards.Seen.Select(s => s.At).Reverse(), Is.EqualTo(expected.Select(e => e.At)));
 
         // Of an older version the index may not know the numbers; those that it gives are right.
         Assert.That(

@@ -105,6 +105,21 @@ internal sealed class RangeRuleTests
             );
 
     [Test]
+    public void A_descending_range_looks_at_no_more_than_it_returns()
+    {
+        using LoomStateMachine machine = Open(out MemoryRecordStore _);
+        RangeQuery last = new(Big) { SortOrder = SortOrder.Descend };
+        IEnumerable<string> KeysOf(RangeQuery query) =>
+            Range(machine, query).KeyValues.Select(pair => Convert.ToHexString(pair.Key.Span));
+
+        // The bound would not hold if all keys of the range were gathered first.
+        RangeQuery three = last with { Limit = 3, KeysOnly = true, MaxBytes = Keys * 10 };
+        Assert.That(KeysOf(three), Is.EqualTo(KeysOf(Big).Reverse().Take(3)));
+        Assert.That(Range(machine, three).TotalCount, Is.EqualTo(Keys), "etcd's count");
+        Assert.That(KeysOf(last), Is.EqualTo(KeysOf(Big).Reverse()), "more than one page of records");
+    }
+
+    [Test]
     public void Keys_without_values_cost_no_record()
     {
         using LoomStateMachine machine = Open(out MemoryRecordStore records);

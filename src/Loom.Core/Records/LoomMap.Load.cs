@@ -1,0 +1,53 @@
+using System.Runtime.CompilerServices;
+using Loom.Store.Records;
+
+namespace Loom;
+
+// The write of more records than one transaction holds.
+public partial class LoomMap<TKey, TValue>
+{
+    /// <summary>
+    /// Inserts or replaces any number of records, for example to fill the map from another database. That is several times
+    /// as fast as a put for each. It is not atomic: the records are stored in their order, in transactions of up to 1,000.
+    /// </summary>
+    /// <remarks>
+    /// Each record is stored as by <see cref="PutAsync(TKey, TValue, CancellationToken)"/>, so the call is safe to repeat.
+    /// Other callers see the records as they arrive. For all or nothing, put the records in one <c>CommitAsync</c>.
+    /// </remarks>
+    /// <param name="values">The records. They are read once, and only about 1 MiB of them is held at a time.</param>
+    /// <param name="keyOf">Gives the key of a record. Of two records with one key, the later one stays.</param>
+    /// <param name="cancellationToken">Stops the load. The records that were sent by then stay.</param>
+    /// <returns>How many records were written. All of them are durable.</returns>
+    /// <exception cref="OutcomeUnknownException">
+    /// The load has stopped after it had stored some records. The message says how many, and the inner exception says why.
+    /// Any other error comes before the first record is stored.
+    /// </exception>
+    /// <example>
+    /// <code>
+    /// LoomMap&lt;int, string&gt; words = store.Map&lt;int, string&gt;("words");
+    /// long written = await words.LoadAsync(["a", "bb", "ccc"], word => word.Length);
+    /// </code>
+    /// </example>
+    public Task<long> LoadAsync(
+        IEnumerable<TValue> values,
+        Func<TValue, TKey> keyOf,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(values);
+        return LoadAsync(values.ToAsyncEnumerable(), keyOf, cancellationToken);
+    }
+
+    /// <inheritdoc cref="LoadAsync(IEnumerable{TValue}, Func{TValue, TKey}, CancellationToken)"/>
+    [OverloadResolutionPriority(1)]
+    public Task<long> LoadAsync(
+        IAsyncEnumerable<TValue> values,
+        Func<TValue, TKey> keyOf,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(values);
+        ArgumentNullException.ThrowIfNull(keyOf);
+        return new MapLoader<TKey, TValue>(Layout, writer, cancellationToken).RunAsync(values, keyOf);
+    }
+}

@@ -1,0 +1,92 @@
+using System.Globalization;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// One call of <c>LoadAsync</c>. It cuts the records into transactions, and serializes the next ones while one is on its
+/// way. Only one is sent at a time, so the stored records are always the first ones of the source.
+/// </summary>
+internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer, CancellationToken ct)
+{
+    /// <summary>All other writes of the cluster wait while a transaction is applied, so it stays small.</summary>
+    private const int MaxRecords = 1000;
+    private const int MaxBytes = 512 << 10;
+
+    private long stored;
+
+    /// <returns>How many records it has stored.</returns>
+    public async Task<long> RunAsync(IAsyncEnumerable<TValue> values, Func<TValue, TKey> keyOf)
+    {
+        writer.ThrowIfInTransaction();
+        try
+        {
+            await SendAllAsync(values, keyOf).ConfigureAwait(false);
+            return stored;
+        }
+        catch (Exception error) when (stored > 0 && error is not OperationCanceledException)
+        {
+            // The error says that nothing was applied, which is true only of its own transaction.
+            throw new OutcomeUnknownException(
+                (error as LoomException)?.Code ?? LoomErrorCode.InvalidRequest,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The load of the map '{map.Name}' has stopped, and its first {stored:N0} records are stored. Correct what the inner exception names, and load all records again, which replaces those."
+                ),
+                error
+            );
+        }
+    }
+
+    private async Task SendAllAsync(IAsyncEnumerable<TValue> values, Func<TValue, TKey> keyOf)
+    {
+        Task sending = Task.CompletedTask;
+        List<(string Id, NewRecord Next)> batch = [];
+        long bytes = 0;
+        try
+        {
+            await foreach (TValue value in values.WithCancellation(ct).ConfigureAwait(false))
+            {
+                string id = map.IdOf(keyOf(value));
+                NewRecord next = map.Prepare(id, value);
+                batch.Add((id, next));
+                bytes += id.Length + next.Bytes.Length;
+                if (batch.Count == MaxRecords || bytes >= MaxBytes)
+                {
+                    await sending.ConfigureAwait(false);
+                    sending = SendAsync(batch);
+                    batch = [];
+                    bytes = 0;
+                }
+            }
+        }
+        finally
+        {
+            // Also after an error of the source, so that no write goes on behind the caller's back.
+            await sending.ConfigureAwait(false);
+        }
+
+        if (batch.Count > 0)
+        {
+            await SendAsync(batch).ConfigureAwait(false);
+        }
+    }
+
+    private async Task SendAsync(List<(string Id, NewRecord Next)> batch)
+    {
+        try
+        {
+            CommitLoop loop = writer.Loop with { Timeout = map.Indexes.Timeout };
+            await loop.RunAsync((LoomTransaction t) => batch.ForEach(one => t.Write(map, one.Id, one.Next, null)), ct)
+                .ConfigureAwait(false);
+            stored += batch.Count;
+        }
+        catch (LoomException refusal)
+            when (refusal.Code is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations && batch.Count > 1)
+        {
+            // The indexed values are large, or the cluster's limit is small.
+            int half = batch.Count / 2;
+            await SendAsync(batch[..half]).ConfigureAwait(false);
+            await SendAsync(batch[half..]).ConfigureAwait(false);
+        }
+    }
+}
