@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
@@ -73,7 +72,6 @@ internal sealed record IndexedValues(IndexedWrite Kind, IReadOnlyList<IndexValue
     public static List<IndexValues>? ReadList(ReadOnlyMemory<byte> bytes)
     {
         List<IndexValues> list = [];
-        HashSet<string> named = [];
         while (!bytes.IsEmpty)
         {
             if (
@@ -91,34 +89,63 @@ internal sealed record IndexedValues(IndexedWrite Kind, IReadOnlyList<IndexValue
             }
 
             list.Add(new(Encoding.UTF8.GetString(index.Span), values));
-            if (!rest.IsEmpty || !Utf8.IsValid(index.Span) || !named.Add(list[^1].Index))
+            if (!rest.IsEmpty || !Utf8.IsValid(index.Span))
             {
                 return null;
             }
         }
 
-        return list;
+        return NamesOneTwice(list) ? null : list;
     }
 
     /// <summary>The length of what <see cref="WriteList"/> returns.</summary>
-    public static long ListBytes(IEnumerable<IndexValues> list) =>
-        list.Sum(one => (2L * sizeof(ushort)) + Encoding.UTF8.GetByteCount(one.Index) + ValuesBytes(one));
+    public static long ListBytes(IReadOnlyList<IndexValues> list)
+    {
+        long bytes = 0;
+        foreach (IndexValues one in list.Each())
+        {
+            bytes += (2L * sizeof(ushort)) + Encoding.UTF8.GetByteCount(one.Index) + ValuesBytes(one);
+        }
+
+        return bytes;
+    }
 
     /// <summary>For each index its id, and then all its values together. Each of these, and each value, follows its length in 16 bits.</summary>
-    public static byte[] WriteList(IEnumerable<IndexValues> list)
+    /// <param name="prefix">What the result begins with.</param>
+    /// <param name="list">The values.</param>
+    public static byte[] WriteList(ReadOnlySpan<byte> prefix, IReadOnlyList<IndexValues> list)
     {
-        ArrayBufferWriter<byte> bytes = new();
-        foreach (IndexValues one in list)
+        byte[] bytes = new byte[prefix.Length + ListBytes(list)];
+        prefix.CopyTo(bytes);
+        Span<byte> rest = bytes.AsSpan(prefix.Length);
+        foreach (IndexValues one in list.Each())
         {
-            Append(bytes, Encoding.UTF8.GetBytes(one.Index));
-            AppendLength(bytes, ValuesBytes(one));
-            foreach (ReadOnlyMemory<byte> value in one.Values)
+            AppendLength(ref rest, Encoding.UTF8.GetByteCount(one.Index));
+            rest = rest[Encoding.UTF8.GetBytes(one.Index, rest)..];
+            AppendLength(ref rest, ValuesBytes(one));
+            foreach (ReadOnlyMemory<byte> value in one.Values.Each())
             {
-                Append(bytes, value.Span);
+                AppendLength(ref rest, value.Length);
+                value.Span.CopyTo(rest);
+                rest = rest[value.Length..];
             }
         }
 
-        return bytes.WrittenSpan.ToArray();
+        return bytes;
+    }
+
+    /// <summary>The item of a list for one index, or null if it has none.</summary>
+    public static IndexValues? Find(IReadOnlyList<IndexValues> list, string index)
+    {
+        foreach (IndexValues one in list.Each())
+        {
+            if (one.Index == index)
+            {
+                return one;
+            }
+        }
+
+        return null;
     }
 
     public byte[] Write()
@@ -126,23 +153,46 @@ internal sealed record IndexedValues(IndexedWrite Kind, IReadOnlyList<IndexValue
         Span<byte> header = stackalloc byte[HeaderBytes];
         header[0] = (byte)Kind;
         BinaryPrimitives.WriteInt64BigEndian(header[1..], PendingSeen);
-        return [.. header, .. WriteList(Indexes)];
+        return WriteList(header, Indexes);
     }
 
-    public IndexValues? Find(string index) => Indexes.FirstOrDefault(one => one.Index == index);
+    public IndexValues? Find(string index) => Find(Indexes, index);
 
-    private static long ValuesBytes(IndexValues one) => one.Values.Sum(value => (long)sizeof(ushort) + value.Length);
-
-    private static void Append(ArrayBufferWriter<byte> bytes, ReadOnlySpan<byte> part)
+    /// <summary>An honest list is short, and is searched. Only a long one is worth a table.</summary>
+    private static bool NamesOneTwice(List<IndexValues> list)
     {
-        AppendLength(bytes, part.Length);
-        bytes.Write(part);
+        const int ShortList = 16;
+        if (list.Count > ShortList)
+        {
+            return list.DistinctBy(one => one.Index).Count() < list.Count;
+        }
+
+        foreach (IndexValues one in list)
+        {
+            if (!ReferenceEquals(Find(list, one.Index), one))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
-    private static void AppendLength(ArrayBufferWriter<byte> bytes, long length)
+    private static long ValuesBytes(IndexValues one)
     {
-        BinaryPrimitives.WriteUInt16BigEndian(bytes.GetSpan(sizeof(ushort)), checked((ushort)length));
-        bytes.Advance(sizeof(ushort));
+        long bytes = 0;
+        foreach (ReadOnlyMemory<byte> value in one.Values.Each())
+        {
+            bytes += sizeof(ushort) + value.Length;
+        }
+
+        return bytes;
+    }
+
+    private static void AppendLength(ref Span<byte> rest, long length)
+    {
+        BinaryPrimitives.WriteUInt16BigEndian(rest, checked((ushort)length));
+        rest = rest[sizeof(ushort)..];
     }
 
     private static bool TryTake(ref ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> part)

@@ -79,8 +79,12 @@ internal sealed class MapLayout<TKey, TValue>
 
         return index;
 
-        IndexValues Of(string id, TValue value) =>
-            new(indexId, [.. select(id, value).Distinct().Select(text => (ReadOnlyMemory<byte>)KeyText.Bytes(text))]);
+        IndexValues Of(string id, TValue value)
+        {
+            string[] texts = [.. select(id, value)];
+            string[] distinct = texts.Length > 1 ? [.. texts.Distinct()] : texts;
+            return new(indexId, Array.ConvertAll(distinct, static text => (ReadOnlyMemory<byte>)KeyText.Bytes(text)));
+        }
 
         IndexValues OfStored(KeyValue record)
         {
@@ -189,7 +193,7 @@ internal sealed class MapLayout<TKey, TValue>
 
     public string IdOf(TKey key) => Keys.Write(key);
 
-    public string IdOf(KeyValue record) => KeyText.Of(record.Key)[RecordPrefix.Length..];
+    public string IdOf(KeyValue record) => KeyText.Of(Indexes.Keys.IdOf(record.Key));
 
     public byte[] KeyOf(string id) => KeyText.Bytes(RecordPrefix + id);
 

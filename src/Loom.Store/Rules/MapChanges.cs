@@ -63,18 +63,19 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
         List<ReadOnlyMemory<byte>> found = writesState
             ? state.Keys(keys.IndexStates)
             : state.KeysBefore(keys.IndexStates);
-        return
-        [
-            .. found
-                .Select(key => keys.ReadState(key.Span))
-                .Where(one => one.State == "")
-                .Distinct()
-                .Select(one => new IndexState(
-                    one.Index,
-                    Has(one.Index, MapKeys.Built),
-                    Has(one.Index, MapKeys.Enforced)
-                )),
-        ];
+        List<(string Index, string State)> states = found.ConvertAll(key => keys.ReadState(key.Span));
+        List<IndexState> indexes = [];
+        foreach ((string index, string flag) in states.Distinct())
+        {
+            if (flag == "")
+            {
+                indexes.Add(
+                    new(index, Has(index, MapKeys.Built), Has(index, MapKeys.Enforced), keys.Pending(index, []))
+                );
+            }
+        }
+
+        return indexes;
 
         bool Has(string index, string flag) => state.TryGetHead(keys.State(index, flag), out _);
     }
@@ -89,7 +90,7 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
 }
 
 /// <summary>What apply knows of an index. <see cref="MapKeys"/> says what the states mean.</summary>
-internal sealed record IndexState(string Id, bool IsBuilt, bool IsEnforced)
+internal sealed record IndexState(string Id, bool IsBuilt, bool IsEnforced, byte[] PendingPrefix)
 {
     public bool IsUnique { get; } = IndexDefinition.IsUniqueId(Id);
 }

@@ -37,7 +37,7 @@ internal sealed class RecordEntries(MapKeys keys, List<IndexState> indexes, Stag
         List<IndexValues> has = [];
         foreach (IndexState index in indexes)
         {
-            IndexValues old = had.Find(one => one.Index == index.Id) ?? new(index.Id, []);
+            IndexValues old = IndexedValues.Find(had, index.Id) ?? new(index.Id, []);
             IndexValues now = Update(index, id, old, next);
             if (now.Values.Count > 0)
             {
@@ -74,11 +74,20 @@ internal sealed class RecordEntries(MapKeys keys, List<IndexState> indexes, Stag
 
     private LoomErrorCode Admit(IndexedValues put)
     {
-        bool lacksNeeded = indexes.Exists(index => !MayLack(put.Kind, index) && put.Find(index.Id) is null);
-        bool hasUnknown = put.Indexes.Any(own => !indexes.Exists(index => index.Id == own.Index));
-        return lacksNeeded ? LoomErrorCode.OutdatedMap
-            : hasUnknown ? LoomErrorCode.IndexNotBuilt
-            : 0;
+        int known = 0;
+        foreach (IndexState index in indexes)
+        {
+            if (put.Find(index.Id) is not null)
+            {
+                known++;
+            }
+            else if (!MayLack(put.Kind, index))
+            {
+                return LoomErrorCode.OutdatedMap;
+            }
+        }
+
+        return known < put.Indexes.Count ? LoomErrorCode.IndexNotBuilt : 0;
     }
 
     private static bool MayLack(IndexedWrite kind, IndexState index) =>
@@ -91,7 +100,7 @@ internal sealed class RecordEntries(MapKeys keys, List<IndexState> indexes, Stag
     /// <param name="put">What its put has brought, or null if it is deleted.</param>
     private IndexValues Update(IndexState index, ReadOnlyMemory<byte> id, IndexValues old, IndexedValues? put)
     {
-        byte[] mark = keys.Pending(index.Id, id.Span);
+        byte[] mark = [.. index.PendingPrefix, .. id.Span];
         IndexValues? next = put is null ? new(index.Id, []) : put.Find(index.Id);
         if (next is null)
         {
@@ -105,18 +114,30 @@ internal sealed class RecordEntries(MapKeys keys, List<IndexState> indexes, Stag
         }
 
         state.Delete(KeyRange.Single(mark));
-        foreach (ReadOnlyMemory<byte> gone in old.Values.Except(next.Values, KeyEquality.Instance))
+        foreach (ReadOnlyMemory<byte> gone in Without(old.Values, next.Values).Each())
         {
             state.Delete(KeyRange.Single(keys.Entry(index.Id, gone.Span, id.Span)));
         }
 
-        foreach (ReadOnlyMemory<byte> value in next.Values)
+        foreach (ReadOnlyMemory<byte> value in next.Values.Each())
         {
             Add(index, id, value, put!);
         }
 
         return next;
     }
+
+    /// <summary>Most indexes have one value for each record, and that needs no table.</summary>
+    private static IReadOnlyList<ReadOnlyMemory<byte>> Without(
+        IReadOnlyList<ReadOnlyMemory<byte>> old,
+        IReadOnlyList<ReadOnlyMemory<byte>> next
+    ) =>
+        (old, next) switch
+        {
+            ([], _) => old,
+            ([var had], [var has]) => had.Span.SequenceEqual(has.Span) ? [] : old,
+            _ => [.. old.Except(next, KeyEquality.Instance)],
+        };
 
     private void Add(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> value, IndexedValues put)
     {
@@ -135,7 +156,7 @@ internal sealed class RecordEntries(MapKeys keys, List<IndexState> indexes, Stag
 
     private void ReplaceList(ReadOnlyMemory<byte> old, byte[] prefix, List<IndexValues> list)
     {
-        byte[] next = list.Count == 0 ? [] : [.. prefix, .. IndexedValues.WriteList(list)];
+        byte[] next = list.Count == 0 ? [] : IndexedValues.WriteList(prefix, list);
         if (old.Span.SequenceEqual(next))
         {
             return;
