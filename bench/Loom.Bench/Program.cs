@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Loom.Bench.Bank;
 using Loom.Bench.Baseline;
 using Loom.Bench.Cluster;
 using Loom.Bench.Embedded;
@@ -32,6 +33,8 @@ internal static class Program
                 return await EmbeddedNode.RunAsync(rest);
             case [JobsNode.Role, .. var rest]:
                 return await JobsNode.RunAsync(rest);
+            case [BankNode.Role, .. var rest]:
+                return await BankNode.RunAsync(rest);
             case ["dotnext-node", .. var rest]:
                 return await StockNode.RunAsync(rest);
             case ["micro", .. var rest]:
@@ -114,6 +117,7 @@ internal static class Program
                 (parts, o, r, token) => FleetRun.RunAsync(parts.Split(','), r, Output(o, "fleet"), commandLine, token)
             ),
             JobsCommand.Create(commandLine, output, root),
+            BankCommand.Create(commandLine, output, root),
         };
     }
 

@@ -16,40 +16,42 @@ internal static class LibraryNode
         return 0;
     }
 
-    /// <summary>The member, with default options. Arguments: as for <see cref="RunAsync"/>, and perhaps round trips.</summary>
-    public static async Task<ILoomReplica> OpenAsync(string[] args)
+    /// <summary>Opens the member.</summary>
+    /// <param name="args">Those of <see cref="RunAsync"/>, and perhaps round trips.</param>
+    /// <param name="configure">Changes options. Without it, the member has the defaults.</param>
+    public static async Task<ILoomReplica> OpenAsync(string[] args, Action<LoomOptions>? configure = null)
     {
         int index = int.Parse(args[1], CultureInfo.InvariantCulture);
         string[] ports = args[2].Split(',');
         Wan.Links links = new(Program.Numbers(args.ElementAtOrDefault(3) ?? "0,0,0"));
         bool isWide = links.Milliseconds.Sum() > 0;
-        return await LoomStore.OpenAsync(
-            new LoomOptions
-            {
-                Name = $"n{index + 1}",
-                Datacenter = Datacenters[index],
-                DataDirectory = args[0],
-                PreferredDatacenters = isWide ? [Datacenters[Wan.Links.Leader]] : [],
-                TestPeerDelays = Enumerable
-                    .Range(0, isWide ? 3 : 0)
-                    .Where(other => other != index)
-                    .ToDictionary(
-                        other => Datacenters[other],
-                        other => TimeSpan.FromMilliseconds(links.Between(index, other) / 2.0)
-                    ),
-                InitialCluster =
-                [
-                    .. Enumerable
-                        .Range(0, 3)
-                        .Select(i => new InitialMember(
-                            $"n{i + 1}",
-                            Datacenters[i],
-                            MemberRole.Voter,
-                            [$"http://127.0.0.1:{ports[i]}"]
-                        )),
-                ],
-            }
-        );
+        LoomOptions options = new()
+        {
+            Name = $"n{index + 1}",
+            Datacenter = Datacenters[index],
+            DataDirectory = args[0],
+            PreferredDatacenters = isWide ? [Datacenters[Wan.Links.Leader]] : [],
+            TestPeerDelays = Enumerable
+                .Range(0, isWide ? 3 : 0)
+                .Where(other => other != index)
+                .ToDictionary(
+                    other => Datacenters[other],
+                    other => TimeSpan.FromMilliseconds(links.Between(index, other) / 2.0)
+                ),
+            InitialCluster =
+            [
+                .. Enumerable
+                    .Range(0, 3)
+                    .Select(i => new InitialMember(
+                        $"n{i + 1}",
+                        Datacenters[i],
+                        MemberRole.Voter,
+                        [$"http://127.0.0.1:{ports[i]}"]
+                    )),
+            ],
+        };
+        configure?.Invoke(options);
+        return await LoomStore.OpenAsync(options);
     }
 
     private sealed class LibraryConsole(ILoomReplica store) : INodeConsole

@@ -18,6 +18,9 @@ internal sealed class PostgresServers(string root) : OtherServers(root)
 
     public int PrimaryPort => Ports[0];
 
+    /// <summary>Further settings of all three servers, each as <c>name=value</c>.</summary>
+    public string[] Settings { get; init; } = [];
+
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         Run("install", "--directory", "--owner=postgres", root);
@@ -28,7 +31,9 @@ internal sealed class PostgresServers(string root) : OtherServers(root)
         {
             string source = $"host=127.0.0.1 port={Ports[0]} user=postgres";
             string[] copy = [Programs + "pg_basebackup", "-R", "--checkpoint=fast", "-D", DirectoryOf(i), "-d", source];
-            Run("setpriv", [.. AsPostgres, .. copy]);
+
+            // Without a slot, the primary may recycle log that a lagging standby needs, and that standby would stop.
+            Run("setpriv", [.. AsPostgres, .. copy, "--create-slot", $"--slot=s{i}"]);
             Serve(i, "-c", $"cluster_name=s{i}");
             await UntilAsync(() => CanConnect(i), cancellationToken);
         }
@@ -37,7 +42,15 @@ internal sealed class PostgresServers(string root) : OtherServers(root)
     private void Serve(int index, params string[] more)
     {
         string port = Ports[index].ToString(CultureInfo.InvariantCulture);
-        string[] settings = ["-c", "unix_socket_directories=", "-c", "max_connections=300", .. more];
+        string[] settings =
+        [
+            "-c",
+            "unix_socket_directories=",
+            "-c",
+            "max_connections=300",
+            .. Settings.SelectMany(setting => new[] { "-c", setting }),
+            .. more,
+        ];
         StartNode("setpriv", [.. AsPostgres, Programs + "postgres", "-D", DirectoryOf(index), "-p", port, .. settings]);
     }
 

@@ -1,0 +1,123 @@
+using System.Globalization;
+using System.Text.Json;
+using Loom.Bench.Cluster;
+using Npgsql;
+
+namespace Loom.Bench.Bank;
+
+/// <summary>
+/// The application's process. Each system has its own, so that its CPU and its allocations are counted alone. One line
+/// comes in, and one goes out: the response as JSON, or <see cref="Failed"/> and the reason.
+/// </summary>
+/// <param name="openBank">Returns the bank in the map or table of a name.</param>
+/// <param name="member">The embedded member, or null if the process is a client.</param>
+internal sealed class BankNode(Func<string, IBank> openBank, ILoomReplica? member = null)
+{
+    public const string Role = "bank-node";
+    public const string Failed = "failed: ";
+
+    private BankCallers? callers;
+
+    private BankCallers Callers => callers ?? throw new InvalidOperationException("No bank is open.");
+
+    /// <summary>
+    /// The arguments are <c>member</c> and those of <see cref="LibraryNode"/>, or <c>client URL</c>, or
+    /// <c>postgres PORT LOGIC</c>.
+    /// </summary>
+    public static Task<int> RunAsync(string[] args) =>
+        args switch
+        {
+            ["member", .. var rest] => RunMemberAsync(rest),
+            ["client", var url] => RunClientAsync(url),
+            ["postgres", var port, var logic] => RunPostgresAsync(port, Enum.Parse<TransferLogic>(logic)),
+            _ => throw new ArgumentException($"The arguments '{string.Join(' ', args)}' are unknown.", nameof(args)),
+        };
+
+    private static async Task<int> RunMemberAsync(string[] args)
+    {
+        await using ILoomReplica store = await LibraryNode.OpenAsync(args, LoomSettings.Apply);
+        return await new BankNode(name => new LoomBank(store, name), store).ServeAsync();
+    }
+
+    private static async Task<int> RunClientAsync(string url)
+    {
+        await using LoomClient client = new(new LoomClientOptions { Endpoints = [url], FollowMembers = false });
+        return await new BankNode(name => new LoomBank(client, name)).ServeAsync();
+    }
+
+    private static async Task<int> RunPostgresAsync(string port, TransferLogic logic)
+    {
+        // Loading a large bank takes longer than the default timeout. The parent process limits the wait.
+        await using NpgsqlDataSource source = NpgsqlDataSource.Create(
+            $"Host=127.0.0.1;Port={port};Username=postgres;Command Timeout=0;SSL Mode=Disable;GSS Encryption Mode=Disable"
+        );
+        return await new BankNode(name => new PostgresBank(source, name, logic)).ServeAsync();
+    }
+
+    private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+
+    private async Task<int> ServeAsync()
+    {
+        Console.WriteLine("started");
+
+        // Reading the console blocks a thread, and the callers need those of the pool.
+        while (await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } line)
+        {
+            try
+            {
+                Console.WriteLine(line == "leader" ? Leads() : JsonSerializer.Serialize(await DoAsync(line)));
+            }
+            catch (Exception exception)
+            {
+                Console.WriteLine(Failed + exception.ToString().ReplaceLineEndings(" "));
+            }
+        }
+
+        await CloseBankAsync();
+        return 0;
+    }
+
+    private string Leads() => member?.Status.Raft.Role == ReplicaRole.Leader ? "yes" : "no";
+
+    private async Task<object> DoAsync(string line)
+    {
+        switch (line.Split(' '))
+        {
+            case ["open", var name, var records]:
+                await CloseBankAsync();
+                callers = new BankCallers(openBank(name), Number(records));
+                return true;
+            case ["prepare", var count]:
+                await Callers.Bank.PrepareAsync(Number(count));
+                return true;
+            case ["run", var workload, var milliseconds]:
+                return await Callers.RunAsync(
+                    Workload.Named(workload),
+                    TimeSpan.FromMilliseconds(Number(milliseconds))
+                );
+            case ["sum"]:
+                return await Callers.Bank.SumAsync();
+            case ["transfer-leadership", var datacenter]:
+                return await TryTransferLeadershipAsync(datacenter);
+            default:
+                throw new InvalidOperationException($"The command '{line}' is unknown.");
+        }
+    }
+
+    private ValueTask CloseBankAsync() => callers?.Bank.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private async Task<bool> TryTransferLeadershipAsync(string datacenter)
+    {
+        try
+        {
+            MemberId target = member!.Status.Configuration.Members.Single(one => one.Datacenter == datacenter).Id;
+            await member.Cluster.TransferLeadershipAsync(target);
+            return true;
+        }
+        catch (LoomException)
+        {
+            // The target may still be catching up. The parent process asks again.
+            return false;
+        }
+    }
+}

@@ -1,0 +1,67 @@
+using Loom.Bench.Cluster;
+using Loom.Bench.Jobs;
+using Loom.Bench.Wan;
+using static System.FormattableString;
+
+namespace Loom.Bench.Bank;
+
+/// <summary>Three processes that each embed a member.</summary>
+/// <param name="root">The directory for their data.</param>
+/// <param name="wan">
+/// The round trips between the members, which then all have callers. Without them, only the leader has callers, as
+/// only PostgreSQL's primary has.
+/// </param>
+internal sealed class EmbeddedSystem(string root, Links? wan) : BankSystem
+{
+    private readonly Members members = new(root, wan);
+
+    public override string Title => "Loom embedded";
+
+    protected override IReadOnlyList<ChildProcess> Callers =>
+        wan is null ? [members.Node(Links.Leader)] : members.Nodes;
+
+    protected override IEnumerable<ChildProcess> Processes => members.Nodes;
+
+    public override bool Supports(Workload workload) => true;
+
+    public override Task StartAsync(CancellationToken token) => members.StartAsync(token);
+
+    public override ValueTask DisposeAsync() => members.DisposeAsync();
+
+    /// <summary>A preferred datacenter would get the leader too, but only after a minute.</summary>
+    protected override Task PlaceLeaderAsync(CancellationToken token) =>
+        JobLoad.UntilAsync("the transfer of leadership", () => TryPlaceLeaderAsync(token), token);
+
+    private async Task<bool> TryPlaceLeaderAsync(CancellationToken token)
+    {
+        int leader = await members.LeaderAsync(token);
+        if (leader != Links.Leader)
+        {
+            string line = $"transfer-leadership {LoomNodePeer.DatacenterOf(Links.Leader)}";
+            await CallAsync<bool>(members.Node(leader), line, TimeSpan.Zero, token);
+        }
+
+        return leader == Links.Leader;
+    }
+
+    private sealed class Members(string root, Links? wan) : ConsolePeer(root)
+    {
+        public override string Name => "Loom embedded";
+
+        public override string Meaning => "flushed on two of three members";
+
+        protected override bool LoadOnLeaderOnly => wan is null;
+
+        public override bool Supports(string operation) => false;
+
+        protected override IEnumerable<string> NodeArguments(int index, int[] ports, string directory) =>
+            [
+                BankNode.Role,
+                "member",
+                directory,
+                Invariant($"{index}"),
+                string.Join(',', ports),
+                string.Join(',', wan?.Milliseconds ?? [0, 0, 0]),
+            ];
+    }
+}

@@ -1,0 +1,33 @@
+using System.Globalization;
+
+namespace Loom.Bench.Bank;
+
+/// <summary>Counts a process together with its children, because PostgreSQL works in a process for each connection.</summary>
+internal static class ProcessTree
+{
+    private const double TicksPerSecond = 100;
+
+    /// <summary>Returns the user and system time so far, also of children that have ended.</summary>
+    public static double CpuSeconds(int process)
+    {
+        try
+        {
+            string stat = File.ReadAllText($"/proc/{process}/stat");
+            string[] fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
+
+            // These fields are utime, stime, cutime and cstime.
+            long ticks = fields[11..15].Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
+            return (ticks / TicksPerSecond) + ChildrenOf(process).Sum(CpuSeconds);
+        }
+        catch (IOException) when (!Directory.Exists($"/proc/{process}"))
+        {
+            // A child has just ended, and its time moves to its parent.
+            return 0;
+        }
+    }
+
+    private static IEnumerable<int> ChildrenOf(int process) =>
+        File.ReadAllText($"/proc/{process}/task/{process}/children")
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(child => int.Parse(child, CultureInfo.InvariantCulture));
+}
