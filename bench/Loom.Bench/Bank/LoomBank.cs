@@ -17,14 +17,7 @@ internal sealed class LoomBank : IBank
         byBalance = map.AddIndex("balance", account => account.Balance);
     }
 
-    /// <summary>Four transactions run at once, so that the caller builds one while the members flush another.</summary>
-    public Task LoadAsync(IEnumerable<Account> accounts) =>
-        Parallel.ForEachAsync(
-            accounts.Chunk(1000),
-            new ParallelOptions { MaxDegreeOfParallelism = 4 },
-            async (batch, token) =>
-                await store.CommitAsync(t => Array.ForEach(batch, account => t.Put(map, account.Id, account)), token)
-        );
+    public Task LoadAsync(IEnumerable<Account> accounts) => map.LoadAsync(accounts, account => account.Id);
 
     public async Task PrepareAsync(int callers)
     {
