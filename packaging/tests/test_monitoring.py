@@ -1,6 +1,7 @@
 """The alert rules and the dashboard: promtool reads them, and a real Prometheus runs them on a real cluster."""
 import json
 import re
+import time
 import urllib.parse
 import urllib.request
 import uuid
@@ -89,6 +90,10 @@ class Monitoring(Case):
 
         eventually(lambda: run(*loom, "put", "greeting", "hello"))
         eventually(lambda: run(*loom, "jobs", "pause", "mail"))  # The gauges of queues need a queue.
+
+        # The gauge of a lag needs a subscription. Only an application runs one, so this is the state that it would store.
+        state = {"Epoch": 0, "Done": {"Revision": 1}, "SavedAt": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())}
+        eventually(lambda: run(*loom, "put", "loom/subscriptions/orders/sql/.state", json.dumps(state)))
         self.wait_for_alerts()
         wait_for_answers([query for query in queries if "writes_failed" not in query])
         for variable in DASHBOARD["templating"]["list"][1:]:
