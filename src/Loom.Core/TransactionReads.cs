@@ -151,7 +151,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     /// <summary>Reads one key. The run remembers it, because a put of that key will need the old value again.</summary>
     /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
     /// <param name="key">The key.</param>
-    /// <param name="at">Null: where the function is now.</param>
+    /// <param name="at">Which of its own writes the read sees. By default it sees all that were made so far.</param>
     public async ValueTask<KeyValue?> GetAsync(ILoomStore source, ReadOnlyMemory<byte> key, ReadPosition? at = null)
     {
         at ??= Begin(source);
@@ -178,7 +178,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 
     /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
     /// <param name="query">Sorted by key, unless it reads an older revision.</param>
-    /// <param name="at">Null: where the function is now.</param>
+    /// <param name="at">Which of its own writes the read sees. By default it sees all that were made so far.</param>
     public async ValueTask<RangeResult> RangeAsync(ILoomStore source, RangeQuery query, ReadPosition? at = null)
     {
         at ??= Begin(source);

@@ -52,7 +52,7 @@ internal sealed class LeaderLoop(
     private TimeSpan Longer(TimeSpan pause) =>
         pause * 2 < options.MaxRestartDelay ? pause * 2 : options.MaxRestartDelay;
 
-    /// <summary>One term. True: it was sound.</summary>
+    /// <summary>Runs one term, and returns true if it was sound.</summary>
     private async Task<bool> CampaignAsync(CancellationToken stopping)
     {
         try

@@ -8,10 +8,10 @@ namespace Loom.Store.Subscriptions;
 /// <param name="Position">What the target holds then. Each batch has a random one, so no other history repeats it.</param>
 internal sealed record SubscriptionProgress(long Revision, string? Position)
 {
-    /// <summary>Why the copy is made. Null: the copy has ended.</summary>
+    /// <summary>Why the copy is made. It is null once the copy has ended.</summary>
     public string? CopyReason { get; init; }
 
-    /// <summary>The last key that the copy has delivered. Empty: none yet. Null: the target was not told of the copy yet.</summary>
+    /// <summary>The last key that the copy has delivered. It is empty before the first key, and null until the target is told of the copy.</summary>
     public byte[]? CopiedThrough { get; init; }
 }
 
@@ -35,7 +35,7 @@ internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, 
 
     public DateTimeOffset SavedAt { get; init; }
 
-    /// <summary>Since when the oldest change that is not handled has waited, at least. Null: none was known at the save.</summary>
+    /// <summary>Since when the oldest change that is not handled has waited, at least. It is null if no such change was known at the save.</summary>
     public DateTimeOffset? BehindSince { get; init; }
 
     /// <summary>How long the store holds history for it, from the options of the subscription.</summary>

@@ -298,7 +298,7 @@ internal sealed partial class KeyIndex
         return true;
     }
 
-    /// <summary>Walks [start, end) below a node, last key first. False: the visitor or the start stopped it.</summary>
+    /// <summary>Walks [start, end) below a node, last key first. It returns false if the visitor or the start stopped it.</summary>
     private bool VisitDescending<TVisitor>(
         KeyNode node,
         ReadOnlySpan<byte> start,

@@ -18,7 +18,7 @@ internal static class RangeReads
     /// <summary>A <see cref="ChosenKey"/>, without the key, and the number that sorts it.</summary>
     public const long ChosenBytes = 80;
 
-    /// <summary>Adds the first pairs in the order of their keys, ascending or descending, up to the limit. False: there may be more.</summary>
+    /// <summary>Adds the first pairs in the order of their keys, ascending or descending, up to the limit. It returns false if there may be more.</summary>
     public static bool InKeyOrder<TState>(RangeQuery query, TState state, List<KeyValue> pairs)
         where TState : IReadState
     {

@@ -37,7 +37,7 @@ internal sealed class RecordPrinter(MapSession map, ILoomStore store)
 
     /// <summary>Prints a list. Plain lines and JSON lines are printed as they arrive.</summary>
     /// <param name="records">All that match.</param>
-    /// <param name="limit">Null: all, unless the output is a table.</param>
+    /// <param name="limit">The most records to show. Without it all are shown, unless the output is a table.</param>
     /// <param name="head">What <c>-o json</c> says about the list.</param>
     /// <returns>How many records were printed.</returns>
     public async Task<long> PrintAsync(IAsyncEnumerable<KeyValue> records, long? limit, RecordListOutput head)
