@@ -175,8 +175,8 @@ public sealed class LoomClient : ILoomStore
                 Txn = ClientTranslation.Request(transaction),
                 MaxBytes = transaction.MaxBytes,
                 Adds = transaction.Success is [PutOperation { Adds: true }],
-                Losses = transaction.Losses,
-                RunMilliseconds = transaction.RunMilliseconds,
+                IsGroup = transaction.IsGroup,
+                Turn = ClientTranslation.Request(transaction.Turn),
                 IndexedValues = { ClientTranslation.IndexedValuesOf(transaction.Puts()) },
             };
             WriteResponse written = await calls

@@ -11,12 +11,18 @@ namespace Loom;
 /// so that a store can send its plain reads here. Safe from any thread.
 /// </summary>
 /// <remarks>On a local store, <see cref="PlanAsync"/> and <see cref="RangeNow"/> read before they return. No other method blocks a thread.</remarks>
-internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
+internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, EarlierWrites? group = null)
 {
     private static readonly AsyncLocal<TransactionReads?> Running = new();
 
+    // What the transactions before this one in its group have written. It is null if there are none.
+    private readonly EarlierWrites? earlier = group is { IsEmpty: false } ? group : null;
+
+    // The keys that the function has read from those writes. They need no condition, because the group is applied in order.
+    private Dictionary<KeyRange, KeyValue?>? inherited;
+
     private volatile bool hasEnded;
-    private long revision;
+    private long revision = group?.Revision ?? 0;
     private Task planned = Task.CompletedTask;
     private ExceptionDispatchInfo? failedWrite;
 
@@ -40,10 +46,13 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     /// <summary>The revision of all reads; 0: there was none yet.</summary>
     public long Revision => Volatile.Read(ref revision);
 
+    /// <summary>Whether the function sees writes of other calls that are not committed yet (X4).</summary>
+    public bool FollowsOthers => earlier is not null;
+
     /// <summary>A read was tried, so what the function did may rest on a replica that is behind.</summary>
     public bool HasRead { get; private set; }
 
-    /// <summary>A read found its revision compacted, or an index not yet built there. The run does not count.</summary>
+    /// <summary>The run does not count: its revision is compacted or lacks an index, or it cannot follow the others of its group.</summary>
     public bool MustRepeat { get; private set; }
 
     /// <summary>A read has failed because no server responds. The next one would wait as long, and fail as well.</summary>
@@ -141,10 +150,32 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     {
         lock (Gate)
         {
-            ValueTask<RangeResult> read = RangeAsync(source, query, Begin(source) with { IsSynchronous = true });
-#pragma warning disable RS0030 // It has completed.
-            return read.IsCompleted ? read.Result : throw new UnreachableException("A local read waits.");
-#pragma warning restore RS0030
+            return Completed(RangeAsync(source, query, Begin(source) with { IsSynchronous = true }));
+        }
+    }
+
+    /// <summary>The mod revision with which the run has read a key. It is 0 if the key was absent, and -1 if it was not read.</summary>
+    public long RevisionOf(KeyRange key) =>
+        inherited is not null && inherited.TryGetValue(key, out KeyValue? pair)
+            ? pair?.ModRevision.Number ?? 0
+            : Set.RevisionOf(key);
+
+    /// <summary>Whether the run has read this key, and it had a lease.</summary>
+    public bool HadLease(KeyRange key) =>
+        inherited?.GetValueOrDefault(key) is { } pair ? pair.Lease != LeaseId.None : Set.HadLease(key);
+
+    /// <summary>Reads one key for its value alone. So it may be one that an earlier transaction of the group has written.</summary>
+    public ValueTask<KeyValue?> GetValueAsync(ILoomStore source, ReadOnlyMemory<byte> key, ReadPosition? at) =>
+        earlier is not null && source == store && earlier.TryGet(KeyRange.Single(key), out KeyValue? pair)
+            ? InheritAsync(KeyRange.Single(key.ToArray()), pair, at ?? Begin(source))
+            : GetAsync(source, key, at);
+
+    /// <inheritdoc cref="GetValueAsync"/>
+    public KeyValue? GetValueNow(ILoomLocalStore source, ReadOnlyMemory<byte> key)
+    {
+        lock (Gate)
+        {
+            return Completed(GetValueAsync(source, key, Begin(source) with { IsSynchronous = true }));
         }
     }
 
@@ -286,6 +317,36 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         }
     }
 
+#pragma warning disable RS0030 // It has completed.
+    private static T Completed<T>(ValueTask<T> read) =>
+        read.IsCompleted ? read.Result : throw new UnreachableException("A local read waits.");
+#pragma warning restore RS0030
+
+    private async ValueTask<KeyValue?> InheritAsync(KeyRange key, KeyValue? pair, ReadPosition at)
+    {
+        await WaitForWritesAsync(at).ConfigureAwait(false);
+        Operation[] own;
+        lock (Gate)
+        {
+            ThrowIfEnded();
+            own = OwnWrites.Within(key, at);
+            inherited ??= [];
+            inherited[key] = pair;
+        }
+
+        return own.Length == 0 ? pair : OwnWrites.Apply(own, key, pair is null ? [] : [pair]).SingleOrDefault();
+    }
+
+    /// <summary>The store does not have the writes of the group yet. A read that needs more than their values ends the run.</summary>
+    private void RequireUnaffected(RangeQuery[] queries)
+    {
+        if (earlier is not null && queries.Any(query => earlier.Affects(query.Range)))
+        {
+            Repeat();
+            throw TransactionErrors.NeedsEarlierCommit();
+        }
+    }
+
     private static bool IsInKeyOrder(RangeQuery query) => query.SortTarget == SortTarget.Key && !query.IsFiltered;
 
     private bool IsOn(ILoomStore other) => ReferenceEquals(store, other) || store.Shared == other.Shared;
@@ -378,6 +439,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     /// <summary>Of first reads that run side by side, one sets the revision. The others read again at that one.</summary>
     private async ValueTask<RangeResult[]> FetchPinnedAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
+        RequireUnaffected(queries);
         try
         {
             while (true)

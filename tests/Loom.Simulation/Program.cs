@@ -186,6 +186,8 @@ internal static class Program
             damaged entries              {total.EntriesDamaged} (logs repaired {total.LogsRepaired}, with {total.EntriesCopied} copies; copies for running members {total.EntriesPatched})
             writes that joined another   {total.SharedWrites}
             additions to the counter     {total.Additions}
+            transactions in groups       {total.Grouped}
+            groups applied in part       {total.PartialGroups}
             damaged records              {total.RecordsDamaged} (repaired {total.Repaired}, lacked by a snapshot {total.Stubs}; appliers that waited {total.DataPauses}, for a snapshot {total.DataPausesReplaced})
             leases ended by time         {total.LeasesEnded} (asked for too early, and spared: {total.LeasesSpared})
             reads by a read lease        {total.LeaseReads} at once, {total.LeaseWaits} after a wait

@@ -70,6 +70,7 @@ internal sealed class Simulation
 
         cluster.Leases.Start();
         cluster.Additions.Start();
+        cluster.Groups.Start();
         cluster.Observers.Start();
         cluster.Scheduler.After(3 * swarm.ElectionTimeout, cluster.Nemesis.Start);
         cluster.Scheduler.After(3 * swarm.ElectionTimeout, cluster.Changes.Start);
@@ -437,7 +438,13 @@ internal sealed class Simulation
 
         SimMember witness = readers[0];
         List<RevisionRecord> revisions = Revisions(witness);
-        HashSet<long> others = [.. cluster.ApplyLog.Leases.Revisions, .. cluster.ApplyLog.Sums.Revisions];
+        HashSet<long> others =
+        [
+            .. cluster.ApplyLog.Leases.Revisions,
+            .. cluster.ApplyLog.Sums.Revisions,
+            .. cluster.ApplyLog.Groups.Revisions,
+        ];
+        cluster.ApplyLog.Groups.CheckState(witness.Range);
         RevisionChecker.Check(cluster.History.Operations, revisions, others);
         foreach (SimMember member in readers)
         {
@@ -485,6 +492,8 @@ internal sealed class Simulation
             cluster.ApplyLog.Leases.TooEarly
         );
         cluster.Coverage.Additions = cluster.ApplyLog.Sums.Revisions.Count;
+        cluster.Coverage.Grouped = cluster.ApplyLog.Groups.Revisions.Count;
+        cluster.Coverage.PartialGroups = cluster.ApplyLog.Groups.Partial;
         cluster.Coverage.Observers.FencedWrites = cluster.ApplyLog.Leases.Fenced;
         return new()
         {

@@ -155,8 +155,8 @@ internal sealed class DataOperations(ResponseBudget responses)
     {
         Transaction transaction = WithIndexedValues(TransactionOf(write.Txn, isWrite: true), write) with
         {
-            Losses = Math.Max(0, write.Losses),
-            RunMilliseconds = Math.Max(0, write.RunMilliseconds),
+            IsGroup = write.IsGroup,
+            Turn = TurnOf(write.Turn),
         };
         if (write.Adds)
         {
@@ -179,11 +179,21 @@ internal sealed class DataOperations(ResponseBudget responses)
             Revision = result.Revision.Number,
             Deduplicated = result.WasConfirmedByRetry,
             Sum = result.Sum,
-            Txn = result.WasConfirmedByRetry
-                ? new() { Succeeded = result.Succeeded }
-                : ResponseTranslation.Txn(write.Txn, result, null),
+            Txn =
+                result.WasConfirmedByRetry || (write.IsGroup && result.Succeeded)
+                    ? new() { Succeeded = result.Succeeded }
+                    : ResponseTranslation.Txn(write.Txn, result, null),
         };
     }
+
+    private static TurnRequest? TurnOf(Turn? turn) =>
+        turn is null
+            ? null
+            : new(
+                turn.Ticket,
+                (TurnStep)turn.Step,
+                [.. turn.Keys.Select(one => new KeyRange(one.Key.Memory, one.RangeEnd.Memory))]
+            );
 
     /// <summary>Runs a call with a limit for its response: first a small one, then one that the budget has granted.</summary>
     private async ValueTask<T> WithinBudgetAsync<T>(

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Loom.Client.Protos;
+using Loom.Store.Model;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Translation;
@@ -16,6 +17,16 @@ internal static class ClientTranslation
 
     /// <exception cref="LoomException">TooManyOperations: it is nested too deeply.</exception>
     public static Wire.TxnRequest Request(Transaction transaction) => Request(transaction, 0);
+
+    public static Turn? Request(TurnRequest? turn) =>
+        turn is null
+            ? null
+            : new()
+            {
+                Ticket = turn.Ticket,
+                Step = (int)turn.Step,
+                Keys = { turn.Keys.Select(key => new TurnRange { Key = Bytes(key.Start), RangeEnd = Bytes(key.End) }) },
+            };
 
     public static Wire.PutRequest Request(PutOperation put) =>
         new()

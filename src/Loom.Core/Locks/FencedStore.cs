@@ -114,8 +114,8 @@ public sealed class FencedStore : ILoomKeys
         Transaction fenced = fence.Around(transaction) with
         {
             History = transaction.History,
-            Losses = transaction.Losses,
-            RunMilliseconds = transaction.RunMilliseconds,
+            IsGroup = transaction.IsGroup,
+            Turn = transaction.Turn,
         };
         TransactionResult result = await SendAsync(fenced, readOnlyConsistency, cancellationToken)
             .ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Store.Transactions;
 
 namespace Loom.Store.Model;
 
@@ -17,6 +18,14 @@ internal static class OperationChecks
     private static readonly RequestError NoIndexedValues = new(
         LoomErrorCode.InvalidRequest,
         "a put has values for indexes that cannot be read, or its key is no record of a map"
+    );
+    private static readonly RequestError NoGroup = new(
+        LoomErrorCode.InvalidRequest,
+        "a group must have 1 to 1,000 nested transactions without a failure branch"
+    );
+    private static readonly RequestError NoTurn = new(
+        LoomErrorCode.InvalidRequest,
+        "a request for a turn needs a known step, 20,000 keys at most, and no operations unless it uses the turn"
     );
     private static readonly RequestError InvalidSort = new(LoomErrorCode.InvalidSort);
 
@@ -41,6 +50,21 @@ internal static class OperationChecks
 
     public static RequestError? CheckForm(Transaction transaction)
     {
+        if (transaction.IsGroup && !TransactionGroup.IsWellFormed(transaction))
+        {
+            return NoGroup;
+        }
+
+        if (
+            transaction.Turn
+                is { Step: < TurnStep.JoinIfContended or > TurnStep.Leave }
+                    or { Keys.Count: > TurnRequest.MaxKeys }
+            || transaction is { Turn: { Step: not TurnStep.Use } } and not { Compares: [], Success: [], Failure: [] }
+        )
+        {
+            return NoTurn;
+        }
+
         int room = OperationLimits.MaxOperations;
         return CheckOperations(transaction, OperationLimits.MaxNesting, ref room);
     }

@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Transactions;
 
 namespace Loom.LowLevel;
 
@@ -38,14 +39,11 @@ public sealed record Transaction
     /// <summary>The history that the revisions in its conditions are of. Any other refuses it with NewEpoch (H3).</summary>
     internal StoreHistory? History { get; init; }
 
-    /// <summary>
-    /// How often its caller has lost against other writers. 0 while that is rare. No outcome depends on it, but the members
-    /// let this caller go first (X5).
-    /// </summary>
-    internal int Losses { get; init; }
+    /// <summary>Whether its operations are transactions that are applied one after the other (<see cref="TransactionGroup"/>).</summary>
+    internal bool IsGroup { get; init; }
 
-    /// <summary>How long its caller took to build it. It counts only together with <see cref="Losses"/> (X5).</summary>
-    internal int RunMilliseconds { get; init; }
+    /// <summary>What it does in the queue of turns, if anything. No outcome depends on it (X5).</summary>
+    internal TurnRequest? Turn { get; init; }
 
     /// <summary>Its puts in both branches, nested ones too, in the order in which they stand.</summary>
     internal List<PutOperation> Puts()
@@ -90,7 +88,8 @@ public sealed record Transaction
     /// True when neither branch can write: such a transaction needs no log entry. A nested one counts as a write, as in
     /// etcd.
     /// </summary>
-    public bool IsReadOnly => Success.All(o => o is RangeOperation) && Failure.All(o => o is RangeOperation);
+    public bool IsReadOnly =>
+        Turn is null && Success.All(o => o is RangeOperation) && Failure.All(o => o is RangeOperation);
 
     private static void AddWritten(IReadOnlyList<Operation> branch, List<KeyRange> written)
     {

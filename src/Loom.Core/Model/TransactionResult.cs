@@ -18,6 +18,9 @@ public sealed record TransactionResult : OperationResult
     /// </summary>
     public bool WasConfirmedByRetry { get; init; }
 
-    /// <summary>What its put that adds has written (<see cref="PutOperation.Adds"/>). A retry gets it too.</summary>
+    /// <summary>
+    /// What its put that adds has written (<see cref="PutOperation.Adds"/>), or how many transactions of a group were
+    /// applied. A retry gets it too.
+    /// </summary>
     internal long Sum { get; init; }
 }

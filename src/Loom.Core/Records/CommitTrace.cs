@@ -19,7 +19,7 @@ internal sealed class CommitTrace : IDisposable
         activity?.SetTag("loom.runs", runs);
     }
 
-    public void Built(Commit commit) => activity?.SetTag("loom.map", MapsOf(commit.ToTransaction()));
+    public void Built(Commit commit) => activity?.SetTag("loom.map", MapsOf(commit.ToTransaction(null)));
 
     /// <summary>Another writer has changed what the run had read.</summary>
     public void Conflict()

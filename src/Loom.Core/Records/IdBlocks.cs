@@ -31,7 +31,7 @@ internal sealed class IdBlocks
             return ready;
         }
 
-        await reservations.EnterAsync(key, Attempts.DefaultTimeout, ct).ConfigureAwait(false);
+        await reservations.EnterAsync(key, CommitLoop.DefaultTimeout, ct).ConfigureAwait(false);
         try
         {
             return Take(key) ?? await ReserveAsync(store, key, size, ct).ConfigureAwait(false);

@@ -1,16 +1,9 @@
-using System.Runtime.CompilerServices;
-
 namespace Loom.Store.Records;
 
-/// <summary>
-/// Lets the callers of one replica change a key one after the other. Side by side they would all read the same
-/// revision, and all but one would lose. The queue saves work only: conditions in the store make the writes safe.
-/// </summary>
+/// <summary>An asynchronous lock for each key. With it, one caller reserves a block of ids while the others wait for that block.</summary>
 internal sealed class KeyedLock
 {
     public const int MaxCallers = 10_000;
-
-    private static readonly ConditionalWeakTable<object, KeyedLock> OfReplicas = [];
 
     private readonly Lock gate = new();
     private readonly Dictionary<string, Line> lines = [];
@@ -27,20 +20,19 @@ internal sealed class KeyedLock
         }
     }
 
-    /// <summary>A server makes a view (<see cref="ILoomStore.As"/>) for each request. All share one queue.</summary>
-    public static KeyedLock Of(ILoomStore store) => OfReplicas.GetValue(store.Shared, static _ => new KeyedLock());
-
     /// <summary>Waits for the turn, in the order of the calls. The caller must <see cref="Leave"/> afterwards.</summary>
-    /// <returns>Whether another caller was before this one.</returns>
     /// <exception cref="LoomException">Overloaded: the queue is full, or the timeout has run out.</exception>
-    public async ValueTask<bool> EnterAsync(string key, TimeSpan timeout, CancellationToken ct)
+    public async ValueTask EnterAsync(string key, TimeSpan timeout, CancellationToken ct)
     {
-        Line line = Join(key, out bool waits);
+        Line line = Join(key);
         bool entered = false;
         try
         {
             entered = await line.Turn.WaitAsync(timeout, ct).ConfigureAwait(false);
-            return entered ? waits : throw TypedErrors.NoTurn(key);
+            if (!entered)
+            {
+                throw TypedErrors.NoTurn(key);
+            }
         }
         finally
         {
@@ -53,7 +45,7 @@ internal sealed class KeyedLock
 
     public void Leave(string key) => Quit(key).Turn.Release();
 
-    private Line Join(string key, out bool waits)
+    private Line Join(string key)
     {
         lock (gate)
         {
@@ -67,7 +59,7 @@ internal sealed class KeyedLock
                 throw TypedErrors.QueueFull(key, MaxCallers);
             }
 
-            waits = line.Callers++ > 0;
+            line.Callers++;
             return line;
         }
     }

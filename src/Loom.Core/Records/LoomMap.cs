@@ -77,7 +77,7 @@ public partial class LoomMap<
     public TValue? Get(TKey key)
     {
         string id = Layout.IdOf(key);
-        return Source.Reader.GetNow(Layout.KeyOf(id)) is { } pair ? Layout.ReadValue(id, pair) : default;
+        return Source.Reader.GetValueNow(Layout.KeyOf(id)) is { } pair ? Layout.ReadValue(id, pair) : default;
     }
 
     /// <summary>Reads a value with its revision from the replica in this process. The value may be stale.</summary>
@@ -128,7 +128,7 @@ public partial class LoomMap<
     {
         string id = Layout.IdOf(key);
         KeyValue? pair = await Source
-            .Reader.GetAsync(Layout.KeyOf(id), consistency, cancellationToken)
+            .Reader.GetValueAsync(Layout.KeyOf(id), consistency, cancellationToken)
             .ConfigureAwait(false);
         return pair is null ? default : Layout.ReadValue(id, pair);
     }

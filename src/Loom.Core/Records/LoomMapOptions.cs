@@ -9,7 +9,7 @@ public sealed class LoomMapOptions
     /// How long a write may wait behind other callers and try again after conflicts, and how long a call of a declared map waits for the build of an index. Default 30 s; more than 0, at most
     /// a day. It never ends an attempt that is under way.
     /// </summary>
-    public TimeSpan ContentionTimeout { get; set; } = Attempts.DefaultTimeout;
+    public TimeSpan ContentionTimeout { get; set; } = CommitLoop.DefaultTimeout;
 
     internal void Check()
     {

@@ -17,6 +17,8 @@ public static partial class LoomStoreExtensions
     /// applied. If it throws, nothing is applied and you get its exception.</para>
     /// <para>A read of the same store inside the function, such as <c>map.GetAsync</c>, is part of the transaction. A write
     /// that bypasses the transaction, such as <c>map.PutAsync</c>, throws <see cref="InvalidOperationException"/>.</para>
+    /// <para>Calls of this process that change the same key run one after the other, and share a round trip to the cluster.
+    /// Each keeps its own revision, result and error. A slow function holds up the calls behind it.</para>
     /// </remarks>
     /// <param name="store">The store, or the <see cref="FencedStore"/> of a lock.</param>
     /// <param name="body">Reads and writes through the transaction that it gets.</param>
@@ -24,8 +26,8 @@ public static partial class LoomStoreExtensions
     /// <returns>The revision of the store after the commit.</returns>
     /// <exception cref="OutcomeUnknownException">No response came. The transaction is applied once or not at all.</exception>
     /// <exception cref="LoomException">
-    /// Conflict, if other processes came first for 30 s. Overloaded, if the call has waited 30 s behind callers of this
-    /// process. TooManyOperations, if the function has read more than 10,000 separate keys. Nothing was applied in these cases.
+    /// Conflict, if other processes came first for 30 s. Overloaded, if the call has waited 30 s behind other callers of
+    /// its keys. TooManyOperations, if the function has read more than 10,000 separate keys. Nothing was applied in these cases.
     /// </exception>
     /// <example>
     /// <code>
@@ -145,7 +147,7 @@ public static partial class LoomStoreExtensions
     ) => Checked(store).TransactAsync(transaction, null, cancellationToken);
 
     private static async Task<Revision> RunAsync(Writer writer, Delegate body, CancellationToken ct) =>
-        (await writer.Loop.RunAsync(body, ct).ConfigureAwait(false)).Revision;
+        await writer.Loop.RunAsync(body, ct).ConfigureAwait(false);
 
     private static async Task<T> RunForResultAsync<T>(
         Writer writer,

@@ -104,9 +104,8 @@ public static partial class LoomStoreExtensions
     /// changed meanwhile. Otherwise it retries. The key keeps its time to live.
     /// </summary>
     /// <remarks>
-    /// Updates of one key that wait in this process are committed together. Each function gets the result of the one
-    /// before it, and a watch sees only the last value. The value keeps the JSON properties that your type does not know.
-    /// Where it cannot, the call fails with OutdatedMap.
+    /// Updates of one key that wait in this process share a round trip to the cluster. Each function gets the result of the
+    /// one before it, and each update has its own revision.
     /// </remarks>
     /// <param name="store">The store, or the <see cref="FencedStore"/> of a lock.</param>
     /// <param name="key">The key.</param>

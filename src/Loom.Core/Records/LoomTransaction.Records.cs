@@ -26,7 +26,7 @@ public sealed partial class LoomTransaction
     /// </code>
     /// </example>
     public async ValueTask<T?> GetAsync<T>(string key) =>
-        await GetAsync(key).ConfigureAwait(false) is { } pair
+        await Reader.GetValueAsync(KeyText.Bytes(key)).ConfigureAwait(false) is { } pair
             ? StoreJson.OfPlainKey<T>(Reads.Store).Read(key, pair.Value)
             : default;
 
@@ -41,7 +41,7 @@ public sealed partial class LoomTransaction
     {
         ArgumentNullException.ThrowIfNull(map);
         string id = map.Layout.IdOf(key);
-        return await GetAsync(map.Layout.KeyOf(id)).ConfigureAwait(false) is { } pair
+        return await Reader.GetValueAsync(map.Layout.KeyOf(id)).ConfigureAwait(false) is { } pair
             ? map.Layout.ReadValue(id, pair)
             : default;
     }
@@ -268,7 +268,7 @@ public sealed partial class LoomTransaction
     {
         lock (Reads.Gate)
         {
-            return Math.Max(0, Reads.Set.RevisionOf(KeyRange.Single(key)));
+            return Math.Max(0, Reads.RevisionOf(KeyRange.Single(key)));
         }
     }
 }

@@ -30,9 +30,6 @@ public sealed partial class LoomTransaction
     /// <summary>The leases that its puts with a time to live need, or null if it has no such put.</summary>
     internal PendingLeases? Leases { get; private set; }
 
-    /// <summary>An update has given its record a new value in a unique index.</summary>
-    internal bool TakesUniqueValue { get; set; }
-
     /// <summary>The maps that it writes.</summary>
     internal IReadOnlyCollection<MapIndexes> Maps => maps ?? (IReadOnlyCollection<MapIndexes>)[];
 
@@ -77,16 +74,6 @@ public sealed partial class LoomTransaction
         {
             Reads.ThrowIfEnded();
             Reads.Writes.Add(write);
-        }
-    }
-
-    /// <summary>Adds a write, and drops the earlier ones that it replaces, so that many updates of a key stay one write.</summary>
-    internal void Fold(Operation write)
-    {
-        lock (Reads.Gate)
-        {
-            WriteList writes = Reads.Writes;
-            writes.ReplaceAll(writes.Count == 0 ? [write] : LastWrites.Flat([.. writes.All, write]));
         }
     }
 
@@ -151,7 +138,7 @@ public sealed partial class LoomTransaction
 
         Plan(async reader =>
         {
-            KeyValue? old = await reader.GetAsync(key).ConfigureAwait(false);
+            KeyValue? old = await reader.GetValueAsync(key).ConfigureAwait(false);
             return put with
             {
                 Value = keep is not null && Updates.Continues(basis, old) ? keep(old.Value) : value,
@@ -164,7 +151,7 @@ public sealed partial class LoomTransaction
     {
         lock (Reads.Gate)
         {
-            return Reads.Set.HadLease(KeyRange.Single(key));
+            return Reads.HadLease(KeyRange.Single(key));
         }
     }
 }

@@ -151,22 +151,6 @@ internal sealed class MapLayout<TKey, TValue>
     public IndexValues ValuesIn(IndexLayout index, string id, TValue value) =>
         Select(index.Name, SelectorOf(index), id, value);
 
-    /// <summary>What a stored value has in the unique indexes. It has none if a selector throws, so that an update can mend it.</summary>
-    public IndexValues[] UniqueValuesOf(string id, TValue value)
-    {
-        try
-        {
-            return
-            [
-                .. Indexes.All.Where(index => index.Definition.IsUnique).Select(index => ValuesIn(index, id, value)),
-            ];
-        }
-        catch (LoomException)
-        {
-            return [];
-        }
-    }
-
     /// <summary>The write of a record.</summary>
     /// <param name="id">The record.</param>
     /// <param name="next">Its new value, or null to delete it.</param>

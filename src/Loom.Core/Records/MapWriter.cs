@@ -65,8 +65,8 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     public async Task<TValue?> UpdateAsync(string id, Func<TValue?, TValue?> update, CancellationToken ct)
     {
         ArgumentNullException.ThrowIfNull(update);
-        return await UpdateQueue
-            .RunAsync(writer, map.RecordPrefix + id, reader => Updates.OfRecordAsync(reader, map, id, update), ct)
+        return await Updates
+            .RunAsync(writer, map.KeyOf(id), reader => Updates.OfRecordAsync(reader, map, id, update), ct)
             .ConfigureAwait(false);
     }
 
@@ -137,8 +137,8 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         CancellationToken ct
     )
     {
-        CommitLoop loop = writer.Loop with { Key = map.RecordPrefix + id };
-        return (await loop.RunAsync(AddAsync, ct).ConfigureAwait(false)).Revision;
+        CommitLoop loop = writer.Loop with { Key = map.KeyOf(id) };
+        return await loop.RunAsync(AddAsync, ct).ConfigureAwait(false);
 
         async ValueTask AddAsync(LoomTransaction t)
         {

@@ -62,7 +62,7 @@ internal static class MapWrites
     {
         try
         {
-            return await reader.GetAsync(key).ConfigureAwait(false);
+            return await reader.GetValueAsync(key).ConfigureAwait(false);
         }
         catch (LoomException loss) when (loss.Code == LoomErrorCode.Corruption)
         {
@@ -73,5 +73,5 @@ internal static class MapWrites
     }
 
     public static async ValueTask<bool> HasVersionsAsync<TKey, TValue>(MapLayout<TKey, TValue> map, Reader reader) =>
-        await reader.GetAsync(map.VersionKey).ConfigureAwait(false) is not null;
+        await reader.GetValueAsync(map.VersionKey).ConfigureAwait(false) is not null;
 }

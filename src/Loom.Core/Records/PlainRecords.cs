@@ -43,7 +43,9 @@ internal static class PlainRecords
         CancellationToken ct
     )
     {
-        KeyValue? pair = await store.GetAsync(key, consistency, ct).ConfigureAwait(false);
+        KeyValue? pair = await new Reader(store)
+            .GetValueAsync(KeyText.Bytes(key), consistency, ct)
+            .ConfigureAwait(false);
         return pair is null ? default : serializer.Read(key, pair.Value);
     }
 
@@ -116,8 +118,9 @@ internal static class PlainRecords
     {
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(update);
-        return await UpdateQueue
-            .RunAsync(writer, key, reader => Updates.OfKeyAsync(reader, KeyText.Bytes(key), update, serializer), ct)
+        byte[] bytes = KeyText.Bytes(key);
+        return await Updates
+            .RunAsync(writer, bytes, reader => Updates.OfKeyAsync(reader, bytes, update, serializer), ct)
             .ConfigureAwait(false);
     }
 

@@ -71,6 +71,28 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     /// <summary>For a transaction, which has its own consistency and token.</summary>
     public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key) => Transaction!.GetAsync(Store, key, At);
 
+    /// <summary>
+    /// Reads a key for a caller that shows only its value to the function. Unlike other reads, it may see what an earlier
+    /// transaction of the same group has written, which has no revision yet (X4).
+    /// </summary>
+    public ValueTask<KeyValue?> GetValueAsync(ReadOnlyMemory<byte> key) => Transaction!.GetValueAsync(Store, key, At);
+
+    /// <inheritdoc cref="GetValueAsync(ReadOnlyMemory{byte})"/>
+    public ValueTask<KeyValue?> GetValueAsync(
+        ReadOnlyMemory<byte> key,
+        ReadConsistency consistency,
+        CancellationToken ct
+    ) =>
+        (Transaction ?? TransactionReads.Current) is { FollowsOthers: true } run
+            ? run.GetValueAsync(Store, key, At)
+            : GetAsync(key, consistency, ct);
+
+    /// <inheritdoc cref="GetValueAsync(ReadOnlyMemory{byte})"/>
+    public KeyValue? GetValueNow(ReadOnlyMemory<byte> key) =>
+        Store is ILoomLocalStore local && (Transaction ?? TransactionReads.Current) is { FollowsOthers: true } run
+            ? run.GetValueNow(local, key)
+            : GetNow(key);
+
     /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte}, ReadConsistency, CancellationToken)"/>
     public ValueTask<RangeResult> RangeAsync(RangeQuery query, ReadConsistency consistency, CancellationToken ct) =>
         Transaction is { } run ? run.RangeAsync(Store, query, At) : Store.RangeAsync(query, consistency, ct);

@@ -73,7 +73,10 @@ internal static class TypedErrors
         );
 
     public static OperationCanceledException Cancelled(string key, CancellationToken token) =>
-        new($"The update of {KeyText.Show(key)} was cancelled. It is applied once or not at all. Read the key.", token);
+        new(
+            $"The transaction that changes {KeyText.Show(key)} was cancelled. It is applied once or not at all. Read the key.",
+            token
+        );
 
     public static OverflowException Overflow(string key, long amount) =>
         new($"The number in {KeyText.Show(key)} plus {amount} is no long. Nothing was applied.");
@@ -81,7 +84,7 @@ internal static class TypedErrors
     public static LoomException NoTurn(string key) =>
         new(
             LoomErrorCode.Overloaded,
-            $"This call waited too long behind other callers of this process that change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
+            $"This call waited too long behind other callers that change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
         );
 
     /// <summary>A step before the write failed. Whatever became of that step, the write itself was never sent.</summary>

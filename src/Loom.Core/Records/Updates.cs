@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Model;
 using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
@@ -25,6 +24,25 @@ internal static class Updates
     /// </summary>
     public static bool KeepsLease(long basis, KeyValue? old) => Continues(basis, old) && old.Lease != LeaseId.None;
 
+    /// <summary>Commits the update of one key as a transaction of its own, and returns the new value.</summary>
+    public static async Task<T> RunAsync<T>(
+        Writer writer,
+        byte[] key,
+        Func<Reader, ValueTask<(Operation Write, T Next)>> update,
+        CancellationToken ct
+    )
+    {
+        T next = default!;
+        await (writer.Loop with { Key = key }).RunAsync(AddAsync, ct).ConfigureAwait(false);
+        return next;
+
+        async ValueTask AddAsync(LoomTransaction t)
+        {
+            (Operation write, next) = await update(t.Reader).ConfigureAwait(false);
+            t.Add(write);
+        }
+    }
+
     public static async ValueTask<(Operation Write, T? Next)> OfKeyAsync<T>(
         Reader reader,
         byte[] key,
@@ -32,7 +50,7 @@ internal static class Updates
         ILoomSerializer<T> serializer
     )
     {
-        KeyValue? old = await reader.GetAsync(key).ConfigureAwait(false);
+        KeyValue? old = await reader.GetValueAsync(key).ConfigureAwait(false);
         string name = KeyText.Of(key);
         T? value = update(old is null ? default : serializer.Read(name, old.Value));
 
@@ -57,23 +75,11 @@ internal static class Updates
         Func<TValue?, TValue?> update
     )
     {
-        KeyValue? old = await reader.GetAsync(map.KeyOf(id)).ConfigureAwait(false);
+        KeyValue? old = await reader.GetValueAsync(map.KeyOf(id)).ConfigureAwait(false);
         TValue? value = old is null ? default : map.ReadValue(id, old);
-
-        // Now, because the function may change the value in place.
-        IndexValues[] had = old is null ? [] : map.UniqueValuesOf(id, value!);
         value = update(value);
         NewRecord? next = value is null ? null : map.Prepare(id, value, AnyRevision);
         Operation write = await MapWrites.AfterAsync(map, reader, id, next, lease: null, old).ConfigureAwait(false);
-        if (next is not null && Array.Exists(next.Indexed, now => IsNewUnique(now, had)))
-        {
-            reader.Owner!.TakesUniqueValue = true;
-        }
-
         return (write, value);
     }
-
-    private static bool IsNewUnique(IndexValues now, IndexValues[] had) =>
-        IndexDefinition.IsUniqueId(now.Index)
-        && !IndexBatch.AreSame(now, Array.Find(had, one => one.Index == now.Index));
 }

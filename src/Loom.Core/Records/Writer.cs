@@ -8,7 +8,7 @@ internal readonly record struct Writer(ILoomKeys Keys)
     public ILoomStore Store => Keys.Unfenced;
 
     /// <summary>How long a write that reads first may wait for other callers of its key, and retry.</summary>
-    public TimeSpan Timeout { get; init; } = Attempts.DefaultTimeout;
+    public TimeSpan Timeout { get; init; } = CommitLoop.DefaultTimeout;
 
     public FencedStore? Fence => Keys as FencedStore;
 

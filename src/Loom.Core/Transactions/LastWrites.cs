@@ -11,9 +11,6 @@ internal static class LastWrites
 {
     private static readonly NestedOperation Nothing = new(new Transaction([], [], []));
 
-    /// <summary>The same writes in one list, without the places of those that are not sent.</summary>
-    public static Operation[] Flat(Operation[] branch) => [.. Unconditional(Of(branch))];
-
     /// <summary>The same operations, in which each write that a later one replaces does nothing.</summary>
     public static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> branch)
     {

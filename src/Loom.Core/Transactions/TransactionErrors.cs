@@ -14,6 +14,13 @@ internal static class TransactionErrors
             )
         );
 
+    /// <summary>Only a function that catches all exceptions sees it. The caller never does.</summary>
+    public static LoomException NeedsEarlierCommit() =>
+        new(
+            LoomErrorCode.Conflict,
+            "This read must wait for another transaction of this process. Nothing was applied. Let the exception pass: the function runs again by itself."
+        );
+
     public static InvalidOperationException ConditionAfterOtherwise() =>
         new(
             "When was called after Otherwise, but conditions choose between both branches. Nothing was applied. Call When first, or add a NestedOperation to the branch."

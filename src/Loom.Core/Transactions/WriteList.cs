@@ -46,13 +46,6 @@ internal sealed class WriteList
         Note(position);
     }
 
-    public void ReplaceAll(Operation[] writes)
-    {
-        all.Clear();
-        all.AddRange(writes);
-        ofKeys = null;
-    }
-
     /// <summary>Of the first <paramref name="count"/> writes, all that may change a range, in their order. It may give more.</summary>
     public IEnumerable<Operation> Near(KeyRange range, int count)
     {

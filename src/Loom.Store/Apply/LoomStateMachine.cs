@@ -6,6 +6,7 @@ using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.Snapshots;
 using Loom.Store.State;
+using Loom.Store.Transactions;
 using Loom.Store.Watch;
 
 namespace Loom.Store.Apply;
@@ -107,7 +108,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public long Revision => Current.Revision;
 
-    public ContendedKeys Contended { get; } = new();
+    public TurnQueue Turns { get; } = new();
 
     /// <summary>The tokens that this member knows.</summary>
     public AuthTokens Tokens { get; } = new();
@@ -182,6 +183,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
             Audit?.Write();
             Publish();
+            Turns.Publish();
             Tokens.Advance(entries[^1].ClusterTime);
             Trimming.Advance();
             Trimming.Step(TrimPerBatch);
@@ -193,24 +195,39 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         Span<Command?> commands = ahead.Decode(entries, Index);
         for (int i = 0; i < entries.Length; i++)
         {
-            results[i] = applied.Apply(entries[i], commands[i]);
-            Watches.Recent.Stage(applied.Batch.SetsImport ? [] : applied.Batch.Span);
-            Audit?.Add(entries[i], commands[i], applied.Batch);
-            if (commands[i] is TransactionCommand { Transaction: { Losses: > 0 } retried })
+            // Apply refuses a group that is not well formed as it does any other invalid transaction.
+            results[i] =
+                commands[i] is TransactionCommand { Transaction.IsGroup: true } group
+                && TransactionGroup.IsWellFormed(group.Transaction)
+                    ? GroupApplication.Run(entries[i], group, applied.Revision, Apply)
+                    : Apply(entries[i], commands[i]);
+            if (commands[i] is TransactionCommand { Transaction.Turn: { } turn } queued)
             {
-                Caller? caller = commands[i]!.Caller;
-                AuthState auth = applied.Generation.Auth.State;
-                Contended.Note(retried, results[i].Outcome, range => Authorization.MayWrite(caller, auth, range));
-            }
-
-            foreach (TokenUse use in applied.Batch.Tokens.Each())
-            {
-                Tokens.Add(use.Digest, use.Token, entries[i].ClusterTime);
+                StageTurn(turn, queued.Caller, results[i].Outcome);
             }
         }
 
         // They hold the memory of their entries.
         commands.Clear();
+    }
+
+    private ApplyResult Apply(in CommittedEntry entry, Command? command)
+    {
+        ApplyResult result = applied.Apply(entry, command);
+        Watches.Recent.Stage(applied.Batch.SetsImport ? [] : applied.Batch.Span);
+        Audit?.Add(entry, command, applied.Batch);
+        foreach (TokenUse use in applied.Batch.Tokens.Each())
+        {
+            Tokens.Add(use.Digest, use.Token, entry.ClusterTime);
+        }
+
+        return result;
+    }
+
+    private void StageTurn(TurnRequest turn, Caller? caller, in Outcome outcome)
+    {
+        AuthState auth = applied.Generation.Auth.State;
+        Turns.Stage(turn, outcome is { Code: 0, Branch: 1 }, range => Authorization.MayWrite(caller, auth, range));
     }
 
     public void ObserveMembers(long index, long clusterTime, Configuration members)

@@ -167,8 +167,8 @@ internal static class CommandReader
     /// </summary>
     private static Transaction ReadTransaction(ref MessagePackReader reader, int nesting, ref int room)
     {
-        bool hasLosses = nesting == OperationLimits.MaxNesting && reader.CreatePeekReader().ReadArrayHeader() == 5;
-        Expect(ref reader, hasLosses ? 5 : 3, "transaction");
+        bool hasMore = nesting == OperationLimits.MaxNesting && reader.CreatePeekReader().ReadArrayHeader() == 5;
+        Expect(ref reader, hasMore ? 5 : 3, "transaction");
         Compare[] compares = ReadElements<Compare>(ref reader, nesting, ref room);
         for (int i = 0; i < compares.Length; i++)
         {
@@ -189,9 +189,29 @@ internal static class CommandReader
         Operation[] failure = ReadOperations(ref reader, nesting, ref room);
         return new Transaction(compares, success, failure)
         {
-            Losses = hasLosses ? reader.ReadInt32() : 0,
-            RunMilliseconds = hasLosses ? reader.ReadInt32() : 0,
+            IsGroup = hasMore && reader.ReadBoolean(),
+            Turn = hasMore && !reader.TryReadNil() ? ReadTurn(ref reader) : null,
         };
+    }
+
+    private static TurnRequest ReadTurn(ref MessagePackReader reader)
+    {
+        Expect(ref reader, 3, "turn");
+        long ticket = reader.ReadInt64();
+        TurnStep step = (TurnStep)reader.ReadInt32();
+        int ends = ReadCount(ref reader, 2 * TurnRequest.MaxKeys);
+        if (ends % 2 != 0)
+        {
+            throw new CommandFormatException("A range of a turn has no end.");
+        }
+
+        List<KeyRange> keys = [];
+        while (keys.Count < ends / 2)
+        {
+            keys.Add(ReadRange(ref reader));
+        }
+
+        return new TurnRequest(ticket, step, keys);
     }
 
     private static T[] ReadElements<T>(ref MessagePackReader reader, int nesting, ref int room)

@@ -14,7 +14,8 @@ namespace Loom.Store.Commands;
 ///                                                                it may have a fifth field: indexed values
 /// delete      = [ flags, start, end ]                            flags: 1 previous pairs
 /// transaction = [ [compare…], [operation…], [operation…] ]       operation = [ tag, body ]; tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
-///                                                                the outermost one may have two more fields: losses, milliseconds of the run
+///                                                                the outermost one may have two more fields: whether it is a group, and nil or a turn
+/// turn        = [ ticket, step, [ start, end, … ] ]
 /// compare     = [ target, result, start, end, number, value ]
 /// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]     flags: 1 keys only, 2 count only
 /// compact     = [ revision ]
@@ -133,7 +134,7 @@ internal static class CommandWriter
                 Write(ref writer, delete.Delete);
                 break;
             case TransactionCommand transaction:
-                Write(ref writer, transaction.Transaction, transaction.Transaction.Losses);
+                Write(ref writer, transaction.Transaction, isOutermost: true);
                 break;
             case CompactCommand compact:
                 writer.WriteArrayHeader(1);
@@ -218,9 +219,10 @@ internal static class CommandWriter
         writer.Write(range.End.Span);
     }
 
-    private static void Write(ref MessagePackWriter writer, Transaction transaction, int losses = 0)
+    private static void Write(ref MessagePackWriter writer, Transaction transaction, bool isOutermost = false)
     {
-        writer.WriteArrayHeader(losses > 0 ? 5 : 3);
+        bool hasMore = isOutermost && (transaction.IsGroup || transaction.Turn is not null);
+        writer.WriteArrayHeader(hasMore ? 5 : 3);
         writer.WriteArrayHeader(transaction.Compares.Count);
         foreach (Compare compare in transaction.Compares.Each())
         {
@@ -234,10 +236,28 @@ internal static class CommandWriter
 
         Write(ref writer, transaction.Success);
         Write(ref writer, transaction.Failure);
-        if (losses > 0)
+        if (hasMore)
         {
-            writer.Write(losses);
-            writer.Write(transaction.RunMilliseconds);
+            writer.Write(transaction.IsGroup);
+            Write(ref writer, transaction.Turn);
+        }
+    }
+
+    private static void Write(ref MessagePackWriter writer, TurnRequest? turn)
+    {
+        if (turn is null)
+        {
+            writer.WriteNil();
+            return;
+        }
+
+        writer.WriteArrayHeader(3);
+        writer.Write(turn.Ticket);
+        writer.Write((int)turn.Step);
+        writer.WriteArrayHeader(2 * turn.Keys.Count);
+        foreach (KeyRange key in turn.Keys)
+        {
+            Write(ref writer, key);
         }
     }
 

@@ -72,9 +72,14 @@ internal sealed partial class StoreReplica
             throw NodeErrors.ResponseTooLarge(bytes, most);
         }
 
-        Task? losers = Machine.Contended.Yield(command, cancellationToken);
-        return losers is not null || CommandWriter.ReadsValues(command)
-            ? ProposeIfReadableAsync(command, write, losers ?? Task.CompletedTask, cancellationToken)
+        if (command is TransactionCommand { Transaction.Turn: { IsJoin: true } join })
+        {
+            return JoinTurnsAsync(command, join, write, cancellationToken);
+        }
+
+        Task? turn = Machine.Turns.HoldBack(command, cancellationToken);
+        return turn is not null || CommandWriter.ReadsValues(command)
+            ? ProposeIfReadableAsync(command, write, turn ?? Task.CompletedTask, cancellationToken)
             : AdmitAsync(command, write, cancellationToken);
     }
 
@@ -83,11 +88,11 @@ internal sealed partial class StoreReplica
     private async ValueTask<ProposalResult> ProposeIfReadableAsync(
         Command command,
         ClientWrite? write,
-        Task losers,
+        Task turn,
         CancellationToken cancellationToken
     )
     {
-        await losers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Reads.ReadDecidingAsync(command, cancellationToken).ConfigureAwait(false);
         return await AdmitAsync(command, write, cancellationToken).ConfigureAwait(false);
     }
@@ -339,7 +344,9 @@ internal sealed partial class StoreReplica
             throw NodeErrors.TooLarge(bytes, Options.MaxRequestBytes);
         }
 
-        if (write is null && CommandWriter.MayShare(payload))
+        // The audit feed numbers the transactions of a group as it does the writes of a shared entry.
+        bool isGroup = command is TransactionCommand { Transaction.IsGroup: true };
+        if (write is null && !isGroup && CommandWriter.MayShare(payload))
         {
             return node.ShareAsync(payload, isReserved, history, cancellationToken);
         }

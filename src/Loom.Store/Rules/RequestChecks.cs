@@ -1,6 +1,7 @@
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.State;
+using Loom.Store.Transactions;
 
 namespace Loom.Store.Rules;
 
@@ -34,7 +35,7 @@ internal static class RequestChecks
 
     /// <summary>The fault of a transaction that writes a key twice.</summary>
     public static RequestError? CheckKeys(Command command) =>
-        command is TransactionCommand { Transaction: { } transaction } && DuplicateKeys.Has(transaction)
+        command is TransactionCommand { Transaction: { } transaction } && WritesKeyTwice(transaction)
             ? Duplicate
             : null;
 
@@ -59,4 +60,12 @@ internal static class RequestChecks
             or TokenUseCommand => null,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
+
+    /// <summary>The transactions of a group may write the same key, because each has its own revision.</summary>
+    private static bool WritesKeyTwice(Transaction transaction) =>
+        transaction.IsGroup
+            ? Enumerable
+                .Range(0, transaction.Success.Count)
+                .Any(i => DuplicateKeys.Has(TransactionGroup.At(transaction, i)))
+            : DuplicateKeys.Has(transaction);
 }

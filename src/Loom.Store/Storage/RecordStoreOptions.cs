@@ -25,10 +25,10 @@ internal sealed record RecordStoreOptions
     public int FenceMilliseconds { get; set; } = 10_000;
 
     /// <summary>
-    /// How long a store that closes waits for its threads, which a hanging disk holds up (N5). In milliseconds; a
-    /// healthy store needs some of them.
+    /// How long a store that closes waits for its threads, which a hanging disk holds up (N5). In milliseconds.
+    /// After that the directory stays locked for the life of the process, so one slow flush of a busy disk must fit.
     /// </summary>
-    public int CloseMilliseconds { get; set; } = 500;
+    public int CloseMilliseconds { get; set; } = 4000;
 
     /// <summary>
     /// Size of a file. Space is given back in whole files; there are as many as this goes into the data.

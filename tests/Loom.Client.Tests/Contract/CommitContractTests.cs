@@ -1,3 +1,4 @@
+using Loom.Client.Tests.Support;
 using Loom.Jobs;
 using static Loom.Client.Tests.Support.Steps;
 
@@ -27,6 +28,37 @@ internal sealed class CommitContractTests(StoreKind kind) : ContractFixture(kind
         );
 
         Assert.That(await map.GetAsync("n"), Is.EqualTo(Callers));
+    }
+
+    [Test]
+    public async Task Transactions_that_meet_on_a_record_get_their_own_revisions_also_beside_another_process()
+    {
+        LoomMap<int, int> map = Store.Map<int, int>(Prefix + "counts");
+        LoomIndex<int, int, int> byCount = map.AddIndex("count", count => count);
+        await map.PutAsync(0, 0);
+        ILoomStore other =
+            Store.Shared == SharedCluster.Observer.Store.Shared || IsOnTestStore ? Store : SharedCluster.Observer.Store;
+
+        Revision[] revisions = await Task.WhenAll(
+            Enumerable
+                .Range(1, 60)
+                .Select(id =>
+                    (id % 2 == 0 ? Store : other).CommitAsync(async t =>
+                    {
+                        int count = await t.GetAsync(map, 0) + 1;
+                        t.Put(map, 0, count);
+                        t.Put(map, id, count);
+                    })
+                )
+        );
+
+        IReadOnlyList<LoomRecord<int, int>> stored = (await map.InRange(1, 61).ToPageAsync(100)).Items;
+        Assert.That(stored.Select(record => record.Revision), Is.EqualTo(revisions));
+        Assert.That(
+            stored.OrderBy(record => record.Revision).Select(record => record.Value),
+            Is.EqualTo(Enumerable.Range(1, 60))
+        );
+        Assert.That(await byCount.EqualTo(60).CountAsync(), Is.EqualTo(2));
     }
 
     [Test]

@@ -21,6 +21,8 @@ internal abstract class ContractFixture(StoreKind kind)
     /// <summary>All keys of the running test begin so.</summary>
     protected string Prefix { get; private set; } = "";
 
+    protected bool IsOnTestStore => kind == StoreKind.TestStore;
+
     protected KeyRange All => KeyRange.Prefix(Prefix);
 
     [OneTimeSetUp]

@@ -11,7 +11,7 @@ internal sealed class RandomTransactions
 {
     private const int Keys = 12;
     private const int Groups = 3;
-    private const int Callers = 3;
+    private const int Callers = 6;
 
     private static readonly StepKind[] Kinds = [.. Enum.GetValues<StepKind>(), StepKind.Get];
 
@@ -35,6 +35,15 @@ internal sealed class RandomTransactions
     private static List<Step> Plan(Random random)
     {
         List<Step> steps = [];
+
+        // Many change one of two keys first. So the callers of a process meet, and commit in groups (X4).
+        if (random.Next(2) == 0)
+        {
+            int hot = random.Next(2);
+            steps.Add(new Step(StepKind.Get, hot, 0, []));
+            steps.Add(new Step(StepKind.Put, hot, random.Next(Groups), []));
+        }
+
         for (int count = random.Next(2, 6); steps.Count < count; )
         {
             (StepKind kind, int key) = (random.GetItems(Kinds, 1)[0], random.Next(Keys));
@@ -105,7 +114,7 @@ internal sealed class RandomTransactions
             await Task.Yield();
         }
 
-        TransactionRecord record = plan with { Steps = [.. done] };
+        TransactionRecord record = plan with { Steps = [.. done], FollowedOthers = t.Reads.FollowsOthers };
         if (record.Writes)
         {
             t.Put($"{name}/log/{plan.Id}", record);

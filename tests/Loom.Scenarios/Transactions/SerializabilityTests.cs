@@ -6,7 +6,7 @@ using NUnit.Framework;
 namespace Loom.Scenarios.Transactions;
 
 /// <summary>
-/// X1 to X3 in three real processes, each with a voter and three callers. A standby in the test's process reads the
+/// X1 to X5 in three real processes, each with a voter and six callers. A standby in the test's process reads the
 /// history. The seeded faults show that the workload meets each anomaly, and that the checker finds it.
 /// </summary>
 [NonParallelizable]
@@ -50,6 +50,7 @@ public sealed class SerializabilityTests
         Start(leader);
         processes[leader].Say($"run {Map} {Anomaly.None}");
         await EachCommitsAsync(Map, 150);
+        await UntilAsync(() => Logged(Map).Count(record => record.FollowedOthers) >= 50);
 
         Assert.That((await StopAndCheckAsync(Map)).Found, Is.Empty);
     }

@@ -47,5 +47,8 @@ internal sealed record TransactionRecord(
     long Revision = 0
 )
 {
+    /// <summary>Whether it ran on the writes of earlier transactions of its group.</summary>
+    public bool FollowedOthers { get; init; }
+
     public bool Writes => Steps.Any(step => step.Writes);
 }

@@ -26,6 +26,9 @@ internal sealed class ApplyLog
     /// <summary>What additions did.</summary>
     public SumChecker Sums { get; } = new();
 
+    /// <summary>What groups of transactions did.</summary>
+    public GroupChecker Groups { get; } = new();
+
     /// <summary>A payload that no other operation has, on its way to a member.</summary>
     public void Sent(byte[] payload, ClientOperation operation)
     {
@@ -61,6 +64,7 @@ internal sealed class ApplyLog
         {
             Leases.Applied(entry, command, result.Outcome);
             Sums.Applied(command, result.Outcome);
+            Groups.Applied(command, result.Outcome);
         }
 
         if (byPayload.TryGetValue(payload, out ClientOperation? operation))

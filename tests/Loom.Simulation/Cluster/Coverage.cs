@@ -90,6 +90,12 @@ internal sealed class Coverage
 
     public long Additions { get; set; }
 
+    /// <summary>Transactions that were applied as part of a group.</summary>
+    public long Grouped { get; set; }
+
+    /// <summary>Groups of which only the first transactions were applied.</summary>
+    public long PartialGroups { get; set; }
+
     /// <summary>
     /// Leases that ended by time, and those that outlived a command to expire them.
     /// </summary>
@@ -163,6 +169,8 @@ internal sealed class Coverage
         Stubs += other.Stubs;
         SharedWrites += other.SharedWrites;
         Additions += other.Additions;
+        Grouped += other.Grouped;
+        PartialGroups += other.PartialGroups;
         FalseSuspicions += other.FalseSuspicions;
         DataPauses += other.DataPauses;
         DataPausesReplaced += other.DataPausesReplaced;

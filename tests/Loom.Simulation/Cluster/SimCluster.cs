@@ -59,6 +59,7 @@ internal sealed class SimCluster
         Checker.Datacenters = new DatacenterChecker(Initial);
         Leases = new LeaseTraffic(this, random.Split("leases"));
         Additions = new AdditionTraffic(this, random.Split("additions"));
+        Groups = new GroupTraffic(this, random.Split("groups"));
         ReadLeases = new ReadLeaseUse(this);
         ReadLeaseFaults = new ReadLeaseFaults(this);
         Nemesis = new Nemesis(this, random.Split("nemesis"));
@@ -103,6 +104,8 @@ internal sealed class SimCluster
     public LeaseTraffic Leases { get; }
 
     public AdditionTraffic Additions { get; }
+
+    public GroupTraffic Groups { get; }
 
     public ReadLeaseUse ReadLeases { get; }
 

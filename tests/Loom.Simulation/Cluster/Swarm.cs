@@ -46,6 +46,9 @@ internal sealed record Swarm
     /// <summary>Mean time between two additions to the counter (X4), ns. 0: there are none.</summary>
     public long AddEvery { get; init; }
 
+    /// <summary>Mean time between two groups of transactions (X4), ns. With 0 there are none.</summary>
+    public long GroupEvery { get; init; }
+
     public required IReadOnlyList<Place> Places { get; init; }
 
     public PlacementGoal Goal { get; init; }
@@ -233,6 +236,7 @@ internal sealed record Swarm
             long wait = random.Split("shared entries").Between(1, 4) * swarm.ThinkTime;
             swarm = swarm with { WritesWait = Math.Min(wait, swarm.Heartbeat), Clients = swarm.Clients + 4 };
             swarm = swarm with { AddEvery = seed % 2 == 1 ? 2 * swarm.Heartbeat : 0 };
+            swarm = swarm with { GroupEvery = seed % 10 is 0 or 3 or 8 or 9 ? 2 * swarm.Heartbeat : 0 };
         }
 
         if (seed >= FirstWithDamagedRecords && (seed < FirstWithSharedEntries || seed % 10 is not (3 or 6 or 9)))

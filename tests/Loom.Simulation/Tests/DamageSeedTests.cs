@@ -30,6 +30,8 @@ internal sealed class DamageSeedTests
             Assert.That(seen.FalseSuspicions, Is.GreaterThan(100 * reports.Length), "false suspicions");
             Assert.That(seen.SharedWrites, Is.GreaterThan(10 * reports.Length), "writes that joined another");
             Assert.That(seen.Additions, Is.GreaterThan(10 * reports.Length), "additions to the counter");
+            Assert.That(seen.Grouped, Is.GreaterThan(10 * reports.Length), "transactions in groups");
+            Assert.That(seen.PartialGroups, Is.Positive, "groups that were applied in part");
             Assert.That(seen.Stubs, Is.Positive, "values that a snapshot lacked");
             Assert.That(seen.DataPauses, Is.Positive, "entries that waited for a value");
         });

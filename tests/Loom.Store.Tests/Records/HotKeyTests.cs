@@ -1,8 +1,6 @@
 using Loom.Raft;
-using Loom.Store.Apply;
 using Loom.Store.Commands;
 using NUnit.Framework;
-using static Loom.LowLevel.Conditions;
 using static Loom.Store.Tests.Records.Shop;
 
 namespace Loom.Store.Tests.Records;
@@ -50,7 +48,7 @@ internal sealed class HotKeyTests : HotKeyFixture
     }
 
     [Test]
-    public async Task A_function_that_threw_on_a_value_that_was_never_written_runs_again()
+    public async Task A_caller_never_gets_an_exception_for_a_value_that_was_not_written()
     {
         Hold();
         Task first = Increment(),
@@ -63,7 +61,7 @@ internal sealed class HotKeyTests : HotKeyFixture
 
         await first;
         Assert.That(async () => await refused, Refused(LoomErrorCode.NoQuorum));
-        Assert.That(await picky, Is.EqualTo(11));
+        Assert.That(async () => await picky, Refused(LoomErrorCode.NoQuorum));
     }
 
     [Test]
@@ -86,36 +84,28 @@ internal sealed class HotKeyTests : HotKeyFixture
     }
 
     [Test]
-    public async Task An_exception_counts_only_after_a_barrier_that_began_after_its_call()
+    public async Task An_exception_in_a_group_counts_only_if_what_its_function_read_is_still_true()
     {
-        (int barriers, int seenByLate) = (0, 0);
-        Task? late = null;
-        int Late(int n)
+        Hold();
+        Task[] earlier = [Increment(), Increment()];
+        int runs = 0;
+        Task<int> picky = Store.UpdateAsync<int>("n", old =>
         {
-            seenByLate = barriers;
-            throw new FormatException();
-        }
+            runs++;
+            return old == 2 ? throw new FormatException() : old + 1;
+        });
 
-        // The late caller comes while the first one's barrier is under way.
-        Node.Fault = isWrite =>
+        // Another process writes between the run of the function and the check of its reads.
+        byte[] rival = CommandWriter.Encode(new PutCommand(new("n"u8.ToArray(), "10"u8.ToArray())));
+        Node.Delay = () =>
         {
-            if (!isWrite && ++barriers == 1)
-            {
-                using (ExecutionContext.SuppressFlow())
-                {
-                    late = Store.UpdateAsync<int>("n", Late);
-                }
-            }
-
-            return null;
+            Node.Delay = null;
+            return Node.ProposeAsync(rival).AsTask();
         };
+        Held.SetResult();
 
-        Assert.That(
-            async () => await Store.UpdateAsync<int>("n", _ => throw new TimeoutException()),
-            Throws.TypeOf<TimeoutException>()
-        );
-        await Assert.ThatAsync(() => late!, Throws.TypeOf<FormatException>());
-        Assert.That(seenByLate, Is.EqualTo(2));
+        await Task.WhenAll(earlier);
+        Assert.That((await picky, runs), Is.EqualTo((12, 2)));
     }
 
     [Test]
@@ -193,8 +183,8 @@ internal sealed class HotKeyTests : HotKeyFixture
         Assert.That(Store.Entries("people"), Has.Length.EqualTo(10));
         Assert.That(
             Node.Proposals - before,
-            Is.AtMost(6),
-            "the store refuses the taken value twice: in its group, and alone"
+            Is.AtMost(8),
+            "the taken value ends its group, is refused as the first of the next one, and once more alone"
         );
     }
 
@@ -253,46 +243,6 @@ internal sealed class HotKeyTests : HotKeyFixture
         Assert.That(await Store.IncrementAsync("n", long.MaxValue), Is.EqualTo(-1), "the advice: add less");
     }
 
-    [Test]
-    public async Task A_caller_that_has_lost_often_goes_before_the_others_of_its_key()
-    {
-        Revision at = await Store.PutAsync("n", 0);
-        ContendedKeys keys = new();
-        Transaction Change(string key, int losses) =>
-            new([ModRevision(key) == at], [new PutOperation(System.Text.Encoding.UTF8.GetBytes(key), default)], [])
-            {
-                Losses = losses,
-            };
-
-        keys.Note(Change("n", 3), new Outcome((int)LoomErrorCode.PermissionDenied, 0, 0, 0), _ => true);
-        Assert.That(
-            keys.Yield(new TransactionCommand(Change("n", 0)), default),
-            Is.Null,
-            "a caller without the right reserves nothing"
-        );
-
-        keys.Note(Change("n", 3), default, _ => true);
-        Task near = keys.Yield(new TransactionCommand(Change("n", 2)), default)!;
-        Assert.That(near.IsCompleted, Is.False);
-        Assert.That(keys.Yield(new TransactionCommand(Change("n", 4)), default), Is.Null);
-        Assert.That(keys.Yield(new TransactionCommand(Change("other", 0)), default), Is.Null);
-        Assert.That(
-            keys.Yield(new TransactionCommand(new([], Change("n", 0).Success, [])), default),
-            Is.Not.Null,
-            "a blind put"
-        );
-        PutOperation add = new("n"u8.ToArray(), "1"u8.ToArray()) { Adds = true };
-        Assert.That(
-            keys.Yield(new TransactionCommand(new([], [add], [])), default),
-            Is.Not.Null,
-            "additions would starve the loser"
-        );
-
-        keys.Note(Change("n", 4), new Outcome(0, 1, 0, 0), _ => true);
-        await near;
-        Assert.That(keys.Yield(new TransactionCommand(Change("n", 0)), default), Is.Null);
-    }
-
     // Without the yield, a put would land between each read of the update and its commit.
     [Test]
     public async Task Puts_of_the_same_process_do_not_starve_an_update([Values] bool isMap)
@@ -321,18 +271,5 @@ internal sealed class HotKeyTests : HotKeyFixture
 
         Assert.That(updated, Is.EqualTo(8));
         Assert.That(puts, Has.Count.GreaterThan(1), "it has lost at first");
-    }
-
-    [Test]
-    public async Task A_loser_that_leaves_holds_the_key_up_only_for_a_moment()
-    {
-        await Store.PutAsync("n", 0);
-        Transaction stale = new([ModRevision("n") == 0], [new PutOperation("n"u8.ToArray(), default)], [])
-        {
-            Losses = 9,
-        };
-        Assert.That((await Store.TransactAsync(stale)).Succeeded, Is.False);
-
-        Assert.That(await Increment(), Is.EqualTo(1));
     }
 }

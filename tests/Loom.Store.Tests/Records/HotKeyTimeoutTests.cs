@@ -1,6 +1,5 @@
 using Loom.Raft;
 using Loom.Store.Records;
-using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Records.Shop;
 
@@ -12,83 +11,89 @@ internal sealed class HotKeyTimeoutTests : HotKeyFixture
     [Test]
     public async Task A_caller_that_cancels_while_it_waits_is_left_out_and_stops_no_other()
     {
-        using CancellationTokenSource early = new(),
-            waiting = new();
+        using CancellationTokenSource waiting = new();
         Hold();
-        Task sent = Increment(early.Token),
+        Task sent = Increment(),
             left = Increment(waiting.Token);
         Task<int> patient = Increment();
-        await early.CancelAsync();
         await waiting.CancelAsync();
 
-        Assert.That(async () => await sent, Throws.InstanceOf<OperationCanceledException>());
         Assert.That(async () => await left, Throws.InstanceOf<OperationCanceledException>());
         Held.SetResult();
+        await sent;
         Assert.That(await patient, Is.EqualTo(2));
     }
 
     [Test]
-    public async Task A_caller_that_cancels_after_its_function_but_before_the_commit_is_left_out()
+    public async Task A_caller_that_cancels_after_its_function_stops_no_other_and_may_reuse_its_bytes()
     {
         using CancellationTokenSource leaving = new();
+        byte[] bytes = "50"u8.ToArray();
         Hold();
-        Task first = Increment(),
-            left = Store.UpdateAsync<int>("n", n => n + 1000, leaving.Token);
-        Task<int> last = Store.UpdateAsync<int>("n", n =>
+        Task first = Increment();
+        Task left = Store.CommitAsync(
+            async t =>
+            {
+                await t.GetAsync<int>("n");
+                t.Put("n"u8.ToArray(), bytes);
+            },
+            leaving.Token
+        );
+        Task<int> last = Store.CommitAsync(async t =>
         {
-            leaving.Cancel();
+            int n = await t.GetAsync<int>("n");
+            if (n == 50)
+            {
+                await leaving.CancelAsync();
+                await left.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                bytes[0] = (byte)'9';
+            }
+
+            t.Put("n", n + 1);
             return n + 1;
         });
         Held.SetResult();
 
         await first;
+        Assert.That(await last, Is.EqualTo(51));
         Assert.That(async () => await left, Throws.InstanceOf<OperationCanceledException>());
-        Assert.That((await last, Store.Get<int>("n")), Is.EqualTo((2, 2)));
+        RangeQuery before = new(KeyRange.Single("n")) { Revision = new(Store.Status.Revision.Number - 1) };
+        Assert.That(Store.Range(before).KeyValues[0].Value.ToArray(), Is.EqualTo("50"u8.ToArray()));
     }
 
-    // After a stall, the oldest caller is always about to time out. No run would ever be sent.
     [Test]
-    public async Task Callers_that_leave_one_after_the_other_do_not_keep_the_rest_from_committing()
+    public async Task A_slow_function_does_not_hold_up_the_calls_before_it()
     {
-        CancellationTokenSource[] leaving = [.. Enumerable.Range(0, 50).Select(_ => new CancellationTokenSource())];
-        int runs = 0;
+        TaskCompletionSource slow = new();
         Hold();
-        Task[] others = [Increment(), .. leaving.Select(source => Increment(source.Token))];
-        Task<int> patient = Store.UpdateAsync<int>("n", n =>
+        Task first = Increment();
+        Task<int> second = Increment();
+        Task<int> third = Store.CommitAsync(async t =>
         {
-            leaving.ElementAtOrDefault(runs++)?.Cancel();
+            int n = await t.GetAsync<int>("n");
+            await (n == 2 ? slow.Task : Task.CompletedTask);
+            t.Put("n", n + 1);
             return n + 1;
         });
         Held.SetResult();
 
-        Assert.That((await patient, runs), Is.EqualTo((51, 2)), "only the first one that left is left out");
-        await Task.WhenAll(others).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Assert.That(await second, Is.EqualTo(2));
+        Assert.That(await Increment(), Is.EqualTo(3));
+        slow.SetResult();
+        Assert.That(await third, Is.EqualTo(4));
+        await first;
     }
 
-    // A run that is given up forgets its losses. So they would never add up, and X5 would not help.
     [Test]
-    public async Task Callers_that_leave_make_a_commit_that_loses_begin_again_only_once()
+    public async Task So_many_calls_wait_for_a_key_and_no_more()
     {
-        int runs = 0,
-            losses = 0;
-        await CompeteAsync(() => Store.PutAsync("n", 0), () => losses++ < 5);
-        CancellationTokenSource[] leaving = [.. Enumerable.Range(0, 50).Select(_ => new CancellationTokenSource())];
-        Task[] others;
-        Task patient;
+        Hold();
+        Task[] all = [.. Enumerable.Range(0, CommitQueue.MaxCallers + 1).Select(_ => Increment())];
 
-        // All wait behind this turn, so they come into the first run.
-        await KeyedLock.Of(Store).EnterAsync("n", Wait.Timeout, default);
-        others = [.. leaving.Select(source => Increment(source.Token))];
-        patient = Store.UpdateAsync<int>("n", n =>
-        {
-            leaving[runs++].Cancel();
-            return n + 1;
-        });
-        KeyedLock.Of(Store).Leave("n");
-
-        await patient;
-        Assert.That(runs, Is.EqualTo(1 + 5 + 1));
-        await Task.WhenAll(others).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Assert.ThatAsync(() => Increment(), Refused(LoomErrorCode.Overloaded));
+        Held.SetResult();
+        await Task.WhenAll(all);
+        Assert.That(await Increment(), Is.EqualTo(CommitQueue.MaxCallers + 2), "the advice: try again later");
     }
 
     [Test]
@@ -99,10 +104,10 @@ internal sealed class HotKeyTimeoutTests : HotKeyFixture
             "m",
             new LoomMapOptions { ContentionTimeout = TimeSpan.FromMilliseconds(1) }
         );
-        await KeyedLock.Of(Store).EnterAsync("m/r/n", Wait.Timeout, default);
+        CommitQueue.Of(Store).TryHold([KeyRange.Single("m/r/n")]);
 
         await Assert.ThatAsync(
-            () => map.UpdateAsync("n", n => n + 1).WaitAsync(Attempts.DefaultTimeout * 0.9),
+            () => map.UpdateAsync("n", n => n + 1).WaitAsync(CommitLoop.DefaultTimeout * 0.9),
             Refused(LoomErrorCode.Overloaded)
         );
     }

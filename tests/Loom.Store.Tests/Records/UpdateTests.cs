@@ -61,7 +61,7 @@ internal sealed class UpdateTests
             );
             Assert.That((map.Get(0), map.Get(1)), Is.EqualTo((40, 40)));
             Assert.That(store.Status.Raft.LastIndex - firstEntry, Is.AtMost(100), "820 without the queue");
-            Assert.That(KeyedLock.Of(store).Count, Is.Zero);
+            await Wait.UntilAsync(() => CommitQueue.Of(store).KeyCount == 0);
         }
         finally
         {
@@ -167,20 +167,20 @@ internal sealed class UpdateTests
         KeyedLock turns = new();
         TimeSpan patient = TimeSpan.FromHours(1);
         using CancellationTokenSource cancel = new();
-        Assert.That(await turns.EnterAsync("a", patient, default), Is.False);
+        await turns.EnterAsync("a", patient, default);
         Assert.That(async () => await turns.EnterAsync("a", TimeSpan.Zero, default), Refused(LoomErrorCode.Overloaded));
         Task cancelled = turns.EnterAsync("a", patient, cancel.Token).AsTask();
         await cancel.CancelAsync();
         Assert.That(async () => await cancelled, Throws.InstanceOf<OperationCanceledException>());
 
-        Task<bool>[] waiting =
+        Task[] waiting =
         [
             .. Enumerable
                 .Range(1, KeyedLock.MaxCallers - 1)
                 .Select(_ => turns.EnterAsync("a", patient, default).AsTask()),
         ];
         Assert.That(async () => await turns.EnterAsync("a", patient, default), Refused(LoomErrorCode.Overloaded));
-        foreach (Task<bool> next in waiting)
+        foreach (Task next in waiting)
         {
             turns.Leave("a");
             await next.WaitAsync(TimeSpan.FromMinutes(1));

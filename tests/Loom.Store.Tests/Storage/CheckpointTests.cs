@@ -236,7 +236,7 @@ internal sealed class CheckpointTests
     {
         using ManualResetEventSlim flushes = new(),
             hang = new();
-        CheckpointDirectory live = new(Live, options: new RecordStoreOptions());
+        CheckpointDirectory live = new(Live, options: new RecordStoreOptions { CloseMilliseconds = 100 });
         live.ApplyMixed(500);
         live.Records.Device.Files.BeforeFlush = () =>
         {
@@ -248,6 +248,25 @@ internal sealed class CheckpointTests
         Assert.That(live.Dispose, Throws.InstanceOf<IOException>().With.Message.Contains("may still write"));
         hang.Set();
         Assert.That(done.Wait(60_000), Is.True);
+    }
+
+    // Its directory would stay locked, and the same process could not open the store again.
+    [Test]
+    [Category(Tier.Slow)]
+    public void A_store_closes_although_a_flush_takes_a_second()
+    {
+        using ManualResetEventSlim flushes = new();
+        CheckpointDirectory live = new(Live, options: new RecordStoreOptions());
+        live.ApplyMixed(500);
+        live.Records.Device.Files.BeforeFlush = () =>
+        {
+            live.Records.Device.Files.BeforeFlush = null;
+            flushes.Set();
+            Thread.Sleep(1000);
+        };
+        _ = live.BeginCheckpoint();
+        flushes.Wait();
+        Assert.That(live.Dispose, Throws.Nothing);
     }
 
     [Test]

@@ -195,7 +195,7 @@ internal sealed class HeldJob : IAsyncDisposable
     {
         token.ThrowIfCancellationRequested();
         own.History?.ThrowIfEnded();
-        bool isShared = own is { Compares: [], Success: [] };
+        bool isShared = own is { Compares: [], Success: [], Turn: null };
 
         // If the transaction fails, this tells a guard that has failed from a read of the caller that has changed.
         Operation[] otherwise = own.Compares.Count == 0 ? [] : [new NestedOperation(new(guards, [], []))];
@@ -204,8 +204,7 @@ internal sealed class HeldJob : IAsyncDisposable
             : new([.. guards, .. own.Compares], [.. own.Success, .. writes], otherwise)
             {
                 History = lease.History,
-                Losses = own.Losses,
-                RunMilliseconds = own.RunMilliseconds,
+                Turn = own.Turn,
             };
         ValueTask<TransactionResult> TryAsync() =>
             new(isShared ? Worker.Shared.RunAsync(whole).WaitAsync(token) : Store.TransactAsync(whole, null, token));

@@ -1,0 +1,59 @@
+namespace Loom.Store.Transactions;
+
+/// <summary>
+/// Transactions that travel in one log entry, because each was built on the writes of those before it (X4). The store
+/// applies them in their order, each with a revision of its own, and stops at the first one that does not succeed.
+/// </summary>
+/// <remarks>
+/// The outcome of an entry has only 32 bytes, and must be enough after a retry (P2). So it names just the number of applied
+/// transactions and the last revision. The other revisions follow from that, because each transaction with writes makes
+/// exactly one. If it makes none, as a delete of a missing key does, the group ends there.
+/// </remarks>
+internal static class TransactionGroup
+{
+    public const int MaxTransactions = 1000;
+
+    /// <summary>What is sent for these transactions. None of them may have a failure branch.</summary>
+    public static Transaction Of(IReadOnlyList<Transaction> transactions) =>
+        transactions is [{ } only]
+            ? only
+            : new Transaction([], [.. transactions.Select(static one => new NestedOperation(one))], [])
+            {
+                IsGroup = true,
+                History = transactions[0].History,
+            };
+
+    public static bool IsWellFormed(Transaction group) =>
+        group.Success.Count is > 0 and <= MaxTransactions
+        && group.Success.All(static one => one is NestedOperation { Transaction.Failure.Count: 0 });
+
+    /// <summary>
+    /// One transaction of a group, as the store applies it. The conditions of the group itself, such as a fence, count
+    /// for each. Its failure branch runs only if the first one fails.
+    /// </summary>
+    public static Transaction At(Transaction group, int position)
+    {
+        Transaction own = ((NestedOperation)group.Success[position]).Transaction;
+        IReadOnlyList<Compare> compares =
+            group.Compares.Count == 0 ? own.Compares : [.. group.Compares, .. own.Compares];
+        return new Transaction(compares, own.Success, position == 0 ? group.Failure : []);
+    }
+
+    /// <summary>The revision of each transaction that was applied. The rest were not applied.</summary>
+    public static Revision[] RevisionsOf(IReadOnlyList<Transaction> transactions, TransactionResult result)
+    {
+        long applied =
+            !result.Succeeded ? 0
+            : transactions.Count == 1 ? 1
+            : result.Sum;
+        Revision[] revisions = new Revision[applied];
+        long revision = result.Revision.Number;
+        for (int i = revisions.Length - 1; i >= 0; i--)
+        {
+            revisions[i] = new Revision(revision);
+            revision -= transactions[i].Success.Count > 0 ? 1 : 0;
+        }
+
+        return revisions;
+    }
+}

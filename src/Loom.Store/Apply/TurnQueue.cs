@@ -1,0 +1,176 @@
+using Loom.Store.Commands;
+using Loom.Store.Model;
+
+namespace Loom.Store.Apply;
+
+/// <summary>
+/// The queue in which processes wait to change the same keys (X5). Without it, a process near the leader always has the
+/// newer value, and a far one never wins. Each member builds the queue from the requests in the log, so all see the same
+/// order. It is no part of the state, and no outcome depends on it. So it may read this member's clock.
+/// </summary>
+/// <remarks>The applier alone changes it. Any thread may ask it, and wait.</remarks>
+internal sealed class TurnQueue
+{
+    /// <summary>Beyond this, further processes get no place, and compete as they would without the queue.</summary>
+    public const int MaxPlaces = 256;
+
+    private const int MaxEnded = 4096;
+
+    private readonly List<(TurnRequest Request, TurnKeys? Keys)> staged = [];
+
+    // A join that renews a place may reach the log after the turn has ended. It must not take a new place.
+    private readonly HashSet<long> ended = [];
+    private readonly Queue<long> endedInOrder = new();
+
+    private volatile Place[] places = [];
+
+    /// <summary>This member's clock, in milliseconds. A test may stop it.</summary>
+    public Func<long> Clock { get; set; } = static () => Environment.TickCount64;
+
+    private long Now => Clock();
+
+    /// <summary>The applier has decided a transaction with a request.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="hasSucceeded">Whether the transaction was applied with its conditions holding.</param>
+    /// <param name="mayWrite">Whether its caller may write a range. A mere reader must not be able to stall writers.</param>
+    public void Stage(TurnRequest request, bool hasSucceeded, Func<KeyRange, bool> mayWrite)
+    {
+        if (hasSucceeded)
+        {
+            staged.Add((request, request.IsJoin ? new TurnKeys(request.Keys.Where(mayWrite)) : null));
+        }
+    }
+
+    /// <summary>The applier has published its batch. Only now may a turn begin, or it would read the state before the last one.</summary>
+    public void Publish()
+    {
+        if (staged.Count == 0 && !Array.Exists(places, static place => place.HasEnded))
+        {
+            return;
+        }
+
+        List<Place> next = [.. places.Where(static place => !place.HasEnded)];
+        foreach ((TurnRequest request, TurnKeys? keys) in staged)
+        {
+            Place? own = next.Find(place => place.Ticket == request.Ticket);
+            if (keys is null)
+            {
+                End(request.Ticket, own);
+                next.RemoveAll(place => place == own);
+            }
+            else if (own is not null)
+            {
+                own.Renew(keys);
+            }
+            else if (!keys.IsEmpty && next.Count < MaxPlaces && !ended.Contains(request.Ticket))
+            {
+                next.Add(new Place(this, request.Ticket, keys));
+            }
+        }
+
+        staged.Clear();
+        places = [.. next];
+    }
+
+    /// <summary>Whether a process waits for one of these keys, or has its turn.</summary>
+    public bool IsContended(IReadOnlyList<KeyRange> keys)
+    {
+        Place[] all = places;
+        TurnKeys? own = all.Length == 0 ? null : new(keys);
+        return Array.Exists(all, place => !place.HasEnded && place.Keys.Meets(own!));
+    }
+
+    /// <summary>Waits for the places that are ahead of this one. Returns false if it must be renewed before they have ended.</summary>
+    public async ValueTask<bool> AwaitTurnAsync(long ticket, CancellationToken cancellationToken)
+    {
+        long until = Now + TurnRequest.RenewalMilliseconds;
+        Place[] all = places;
+        int position = Array.FindIndex(all, place => place.Ticket == ticket);
+        for (int i = 0; i < position; i++)
+        {
+            if (!all[i].HasEnded && all[i].Keys.Meets(all[position].Keys))
+            {
+                await all[i].AwaitEndAsync(until, cancellationToken).ConfigureAwait(false);
+                if (!all[i].HasEnded)
+                {
+                    return false;
+                }
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Any thread calls this before it proposes a write. The write goes on afterwards, however the task has ended.</summary>
+    /// <returns>
+    /// Null if the write may go at once. Otherwise a task that ends with the first turn that the write would disturb, and
+    /// after five seconds at most. It does not wait for the later turns, because there may always be more.
+    /// </returns>
+    public Task? HoldBack(Command command, CancellationToken cancellationToken)
+    {
+        Place[] all = places;
+        if (all.Length == 0)
+        {
+            return null;
+        }
+
+        List<KeyRange> written = command switch
+        {
+            PutCommand put => [KeyRange.Single(put.Put.Key)],
+            DeleteCommand delete => [delete.Delete.Range],
+            TransactionCommand { Transaction: var own } => own.Turn is null ? own.Written() : [],
+            ControlCommand => [],
+            _ => throw new ArgumentOutOfRangeException(nameof(command)),
+        };
+        return Array
+            .Find(all, place => !place.HasEnded && written.Exists(place.Keys.IsDisturbedBy))
+            ?.AwaitEndAsync(Now + TurnRequest.MaxTurnMilliseconds, cancellationToken);
+    }
+
+    private void End(long ticket, Place? place)
+    {
+        place?.End();
+        if (ended.Add(ticket))
+        {
+            endedInOrder.Enqueue(ticket);
+        }
+
+        if (endedInOrder.Count > MaxEnded)
+        {
+            ended.Remove(endedInOrder.Dequeue());
+        }
+    }
+
+    private sealed class Place(TurnQueue queue, long ticket, TurnKeys keys)
+    {
+        private readonly TaskCompletionSource left = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private volatile TurnKeys keys = keys;
+        private long expires = queue.Now + TurnRequest.LifetimeMilliseconds;
+
+        public long Ticket => ticket;
+
+        public TurnKeys Keys => keys;
+
+        public bool HasEnded => left.Task.IsCompleted || Volatile.Read(ref expires) <= queue.Now;
+
+        public void Renew(TurnKeys wanted)
+        {
+            keys = wanted;
+            Volatile.Write(ref expires, queue.Now + TurnRequest.LifetimeMilliseconds);
+        }
+
+        public void End() => left.TrySetResult();
+
+        /// <summary>Returns when the place has ended, at the tick count <paramref name="until"/>, or when the token is cancelled.</summary>
+        public async Task AwaitEndAsync(long until, CancellationToken cancellationToken)
+        {
+            while (!HasEnded && queue.Now < until && !cancellationToken.IsCancellationRequested)
+            {
+                long milliseconds = Math.Max(1, Math.Min(Volatile.Read(ref expires), until) - queue.Now);
+                await left
+                    .Task.WaitAsync(TimeSpan.FromMilliseconds(milliseconds), cancellationToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+}
