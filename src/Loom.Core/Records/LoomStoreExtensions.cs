@@ -105,7 +105,8 @@ public static partial class LoomStoreExtensions
     /// </summary>
     /// <remarks>
     /// Updates of one key that wait in this process share a round trip to the cluster. Each function gets the result of the
-    /// one before it, and each update has its own revision.
+    /// one before it, and each update has its own revision. The value keeps the JSON properties that your type does not know.
+    /// Where it cannot, the call fails with OutdatedMap.
     /// </remarks>
     /// <param name="store">The store, or the <see cref="FencedStore"/> of a lock.</param>
     /// <param name="key">The key.</param>
