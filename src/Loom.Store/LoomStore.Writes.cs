@@ -69,13 +69,11 @@ public sealed partial class LoomStore
                 return await running.TransactAsync(this, transaction).ConfigureAwait(false);
             }
 
-            await Access
-                .WaitAsync(
-                    readOnlyConsistency ?? ReadConsistency.Linearizable,
-                    ReadScope.Of(transaction, Replica.Machine.Revision),
-                    cancellationToken
-                )
-                .ConfigureAwait(false);
+            ReadConsistency consistency = readOnlyConsistency ?? ReadConsistency.Linearizable;
+            ReadScope scope = consistency.IsLinearizable
+                ? ReadScope.Of(transaction, Replica.Machine.Revision)
+                : default;
+            await Access.WaitAsync(consistency, scope, cancellationToken).ConfigureAwait(false);
             TransactionResult read = await ColdReads
                 .RunAsync((Store: this, Reads: transaction), static all => all.Store.Read(all.Reads), cancellationToken)
                 .ConfigureAwait(false);

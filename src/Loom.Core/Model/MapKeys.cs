@@ -29,7 +29,7 @@ internal enum MapPart
 /// NAME/.processes/LEASE            a running process that has declared the map; the value lists its indexes
 /// NAME/i/INDEX/VALUE 00 ID         an entry; its value is ID
 /// NAME/i/.pending/INDEX/ID         the record was written without this index, so its entries there may be outdated
-/// NAME/i/.entries/ID 00 FF LIST    the entries that the record has (IndexedValues.WriteList)
+/// NAME/i/.entries/ID 00 FF LIST    the entries that the record has (IndexList)
 /// </code>
 /// INDEX is <see cref="IndexDefinition.Id"/>. All that apply needs is in the keys, so it never reads a value from disk.
 /// </summary>
@@ -92,6 +92,9 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
         return MapPart.None;
     }
+
+    /// <summary>Whether a key may be one of the <see cref="IndexStates"/> of any map. It is never false for such a key.</summary>
+    public static bool MayBeIndexState(ReadOnlySpan<byte> key) => key.IndexOf(StateMark) >= 0;
 
     /// <summary>
     /// Whether the store may change a key of <paramref name="read"/> by itself when a command writes
@@ -158,13 +161,20 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
         return slash < 0 ? (rest, "") : (rest[..slash], rest[slash..] is "/" ? "/" : rest[(slash + 1)..]);
     }
 
-    public KeyRange Entries(string index) => KeyRange.Prefix(Join(DerivedMark, Utf8(index + "/")));
+    public KeyRange Entries(string index) => KeyRange.Prefix(EntryPrefix(index));
 
     /// <summary>The entries of all records that have this value.</summary>
     public KeyRange Entries(string index, ReadOnlySpan<byte> value) => KeyRange.Prefix(Entry(index, value, []));
 
     public byte[] Entry(string index, ReadOnlySpan<byte> value, ReadOnlySpan<byte> id) =>
-        [.. name.Span, .. DerivedMark, .. Utf8(index), (byte)'/', .. value, 0, .. id];
+        EntryAfter(EntryPrefix(index), value, id);
+
+    /// <summary>What the keys of all entries of an index begin with.</summary>
+    public byte[] EntryPrefix(string index) => Join(DerivedMark, Utf8(index + "/"));
+
+    /// <summary>The key of an entry, for a caller that has kept the <see cref="EntryPrefix"/> of its index.</summary>
+    public static byte[] EntryAfter(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> value, ReadOnlySpan<byte> id) =>
+        Concat(prefix, value, [0], id);
 
     /// <summary>The id at the end of an entry's key. No part of an id holds the byte 00, so the separators tell where it begins.</summary>
     /// <param name="entry">The key of the entry.</param>
@@ -192,17 +202,33 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     public byte[] Pending(string index, ReadOnlySpan<byte> id) => Join(Utf8($"/i/.pending/{index}/"), id);
 
     /// <summary>What the key of a record's list of entries begins with.</summary>
-    public byte[] ListPrefix(ReadOnlySpan<byte> id) => [.. name.Span, .. ListsMark, .. id, .. EndOfId];
+    public byte[] ListPrefix(ReadOnlySpan<byte> id) => Concat(name.Span, ListsMark, id, EndOfId);
 
     /// <summary>Takes the key of a record's list of entries apart.</summary>
-    public (ReadOnlyMemory<byte> Id, List<IndexValues> List) ReadList(ReadOnlyMemory<byte> key)
+    public (ReadOnlyMemory<byte> Id, IndexList List) ReadList(ReadOnlyMemory<byte> key)
     {
         ReadOnlyMemory<byte> rest = key[(name.Length + ListsMark.Length)..];
         int end = rest.Span.IndexOf(EndOfId);
-        return end < 0 ? (rest, []) : (rest[..end], IndexedValues.ReadList(rest[(end + EndOfId.Length)..]) ?? []);
+        return end < 0 ? (rest, default) : (rest[..end], IndexList.Read(rest[(end + EndOfId.Length)..]) ?? default);
     }
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
+
+    /// <summary>For more than three spreads, a collection expression would fill a list first, and then copy that.</summary>
+    private static byte[] Concat(
+        ReadOnlySpan<byte> first,
+        ReadOnlySpan<byte> second,
+        ReadOnlySpan<byte> third,
+        ReadOnlySpan<byte> fourth
+    )
+    {
+        byte[] key = new byte[first.Length + second.Length + third.Length + fourth.Length];
+        first.CopyTo(key);
+        second.CopyTo(key.AsSpan(first.Length));
+        third.CopyTo(key.AsSpan(first.Length + second.Length));
+        fourth.CopyTo(key.AsSpan(key.Length - fourth.Length));
+        return key;
+    }
 
     /// <summary>Tries each map that the key could lie in. Its name is the key up to one of its slashes.</summary>
     private static bool MayDeriveNear(ReadOnlyMemory<byte> key, KeyRange written, KeyRange read)
@@ -223,5 +249,6 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
             ? read.Overlaps(Derived) || read.Overlaps(IndexStates)
             : written.Overlaps(Records) && read.Overlaps(Derived);
 
-    private byte[] Join(ReadOnlySpan<byte> mark, ReadOnlySpan<byte> rest = default) => [.. name.Span, .. mark, .. rest];
+    private byte[] Join(ReadOnlySpan<byte> mark, ReadOnlySpan<byte> rest = default) =>
+        Concat(name.Span, mark, rest, []);
 }

@@ -80,8 +80,8 @@ internal sealed class IndexBatch
             .ConfigureAwait(false);
         foreach (KeyValue list in found[0].KeyValues)
         {
-            (ReadOnlyMemory<byte> id, List<IndexValues> values) = keys.ReadList(list.Key);
-            stored[KeyText.Of(id)] = values.Find(one => one.Index == index.Id);
+            (ReadOnlyMemory<byte> id, IndexList values) = keys.ReadList(list.Key);
+            stored[KeyText.Of(id)] = values.Find(index.Id);
         }
 
         int markLength = keys.Pending(index.Id, []).Length;

@@ -162,7 +162,7 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
             (KeyValue record, IndexValues values) = records[i];
             PutOperation put = new(record.Key, default)
             {
-                IndexedValues = new IndexedValues(IndexedWrite.Reindex, [values]).Write(),
+                IndexedValues = IndexedValues.Write(IndexedWrite.Reindex, [values]),
             };
             writes.Add(new NestedOperation(new([ModRevision(record.Key) == record.ModRevision], [put], [])));
             bytes += (2 * record.Key.Length) + put.IndexedValues.Length;

@@ -97,7 +97,7 @@ internal static class IndexErrors
             LoomErrorCode.RequestTooLarge,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"The record {KeyText.Show(record)} has {bytes:N0} bytes of values in its indexes, and at most {IndexedValues.MaxListBytes:N0} are accepted. Nothing was applied. Index a shorter value, such as a hash, or keep the items of a long list in a map of their own."
+                $"The record {KeyText.Show(record)} has {bytes:N0} bytes of values in its indexes, and at most {IndexList.MaxBytes:N0} are accepted. Nothing was applied. Index a shorter value, such as a hash, or keep the items of a long list in a map of their own."
             )
         );
 

@@ -5,12 +5,19 @@ namespace Loom.Store.Records;
 
 /// <summary>An index as this process has declared it.</summary>
 /// <param name="definition">What the store keeps about it.</param>
+/// <param name="selector">The typed function that gives the values of a record. Only its map knows the type, and calls it.</param>
 /// <param name="valuesOfStored">Reads a stored record, and runs the selector on it.</param>
-internal sealed partial class IndexLayout(IndexDefinition definition, Func<KeyValue, IndexValues> valuesOfStored)
+internal sealed partial class IndexLayout(
+    IndexDefinition definition,
+    Delegate selector,
+    Func<KeyValue, IndexValues> valuesOfStored
+)
 {
     public IndexDefinition Definition => definition;
 
     public string Name => definition.Name;
+
+    public Delegate Selector => selector;
 
     /// <inheritdoc cref="IndexDefinition.Id"/>
     public string Id { get; } = definition.Id;

@@ -66,7 +66,7 @@ internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, int idParts,
     {
         if (write is PutOperation put)
         {
-            replaced[KeyRange.Single(put.Key)] = IndexedValues.Read(put.IndexedValues)?.Find(index.Id);
+            replaced[KeyRange.Single(put.Key)] = IndexedValues.Read(put.IndexedValues)?.Indexes.Find(index.Id);
         }
         else if (write is DeleteOperation { Range: { IsSingle: true } key })
         {

@@ -121,7 +121,7 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
     private List<Claim> ClaimsIn(IndexLayout index) =>
         [
             .. from put in puts
-            from value in IndexedValues.Read(put.IndexedValues)!.Find(index.Id)?.Values ?? []
+            from value in IndexedValues.Read(put.IndexedValues)?.Indexes.Find(index.Id)?.Values ?? []
             where !MapKeys.HasNull(value.Span)
             select new Claim(map.Keys.IdOf(put.Key), value),
         ];

@@ -61,13 +61,7 @@ internal sealed class KeyFormat
             );
         }
 
-        if (!isTuple)
-        {
-            return parts[0].Write(key);
-        }
-
-        ITuple tuple = (ITuple)key;
-        return string.Join(Separator, parts.Select((part, i) => part.Write(tuple[i])));
+        return isTuple ? WriteTuple((ITuple)key) : parts[0].Write(key);
     }
 
     /// <summary>The text of the first parts of a tuple.</summary>
@@ -94,7 +88,14 @@ internal sealed class KeyFormat
             throw new FormatException($"The key has {texts.Length} parts instead of {parts.Length}.");
         }
 
-        object[] values = [.. parts.Select((part, i) => part.Read(texts[i]))];
+        object[] values = new object[parts.Length];
+        for (int i = 0; i < values.Length; i++)
+        {
+            values[i] = parts[i].Read(texts[i]);
+        }
+
         return (TKey)Activator.CreateInstance(typeof(TKey), values)!;
     }
+
+    private string WriteTuple(ITuple tuple) => string.Join(Separator, parts.Select((part, i) => part.Write(tuple[i])));
 }

@@ -44,6 +44,7 @@ internal static class KeyPart
         return part switch
         {
             string text => Escape(text),
+            long number => WriteSigned(number),
             bool flag => flag ? "true" : "false",
             Guid guid => guid.ToString("D"),
             DateOnly day => day.ToString("O", Invariant),
@@ -107,6 +108,12 @@ internal static class KeyPart
 
     private static object ReadInteger(Type type, string text)
     {
+        // The most common key needs no conversion.
+        if (type == typeof(long) && !text.StartsWith('-'))
+        {
+            return long.Parse(text, NumberStyles.None, Invariant);
+        }
+
         object wide = text.StartsWith('-')
             ? (object)(long.Parse(text.AsSpan(1), NumberStyles.None, Invariant) + long.MinValue)
             : ulong.Parse(text, NumberStyles.None, Invariant);

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Values;
@@ -36,6 +37,13 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
                 one => new Member(one.Name, IsNested(one, type) ? Inner(one.PropertyType) : null),
                 type.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal
             );
+
+    // The name of each property in UTF-8, and what Find returns for it.
+    private (byte[] Name, Member? Member)[] InOrder =>
+        field ??=
+            type.Kind == JsonTypeInfoKind.Object
+                ? [.. type.Properties.Select(one => (Encoding.UTF8.GetBytes(one.Name), Find(one.Name)))]
+                : [];
 
     private Dictionary<string, KnownMembers> Derived =>
         field ??= type.PolymorphismOptions!.DerivedTypes.Where(one => one.TypeDiscriminator is not null)
@@ -82,19 +90,23 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
         }
 
         KnownMembers reader = ReaderOf(stored);
+        int place = 0;
         foreach (JsonProperty member in stored.EnumerateObject())
         {
-            if (
-                (reader.Find(member.Name) is { } known ? known.Inner?.FirstUnknown(member.Value) : member.Name) is
-                { } name
-            )
+            Member? known = reader.Find(member, place++);
+            string? unknown = known is null ? member.Name : known.Value.Inner?.FirstUnknown(member.Value);
+            if (unknown is not null)
             {
-                return name;
+                return unknown;
             }
         }
 
         return null;
     }
+
+    /// <summary>A stored object usually has its members in the order of the type. Their names then need no strings.</summary>
+    private Member? Find(JsonProperty stored, int place) =>
+        place < InOrder.Length && stored.NameEquals(InOrder[place].Name) ? InOrder[place].Member : Find(stored.Name);
 
     private KnownMembers? Inner(Type inner) => Of(type.Options.GetTypeInfo(inner));
 

@@ -36,7 +36,7 @@ public partial class LoomMap<TKey, TValue>
     )
     {
         ArgumentNullException.ThrowIfNull(select);
-        return Add<TBy>(name, (_, value) => [select(value)], unique, source);
+        return Add<TBy>(name, (format, _, value) => OneValue(format, select(value)), unique, source);
     }
 
     /// <summary>Declares an index whose selector also gets the record's key, for example to find records by its second part.</summary>
@@ -49,7 +49,12 @@ public partial class LoomMap<TKey, TValue>
     )
     {
         ArgumentNullException.ThrowIfNull(select);
-        return Add<TBy>(name, (id, value) => [select(Layout.ReadKey(id), value)], unique, source);
+        return Add<TBy>(
+            name,
+            (format, id, value) => OneValue(format, select(Layout.ReadKey(id), value)),
+            unique,
+            source
+        );
     }
 
     /// <summary>
@@ -70,7 +75,7 @@ public partial class LoomMap<TKey, TValue>
     )
     {
         ArgumentNullException.ThrowIfNull(select);
-        return Add<TBy>(name, (_, value) => select(value) ?? [], unique, source);
+        return Add<TBy>(name, (format, _, value) => DistinctValues(format, select(value) ?? []), unique, source);
     }
 
     /// <summary>
@@ -138,9 +143,15 @@ public partial class LoomMap<TKey, TValue>
     /// <param name="name">The name that the index had.</param>
     protected void RemoveIndex(string name) => Layout.Indexes.Remove(name);
 
+    private static ReadOnlyMemory<byte>[] OneValue<TBy>(KeyFormat format, TBy? by) =>
+        by is null ? [] : [KeyText.Bytes(format.Write(by))];
+
+    private static ReadOnlyMemory<byte>[] DistinctValues<TBy>(KeyFormat format, IEnumerable<TBy?> values) =>
+        [.. values.Where(by => by is not null).Select(by => format.Write(by)).Distinct().Select(KeyText.Bytes)];
+
     private LoomIndex<TBy, TKey, TValue> Add<TBy>(
         string name,
-        Func<string, TValue, IEnumerable<TBy?>> select,
+        Func<KeyFormat, string, TValue, ReadOnlyMemory<byte>[]> select,
         bool unique,
         string? source
     )
@@ -149,7 +160,7 @@ public partial class LoomMap<TKey, TValue>
         KeyFormat format = new(typeof(TBy), isIndexed: true);
         IndexLayout index = Layout.AddIndex(
             new IndexDefinition(name, format.Forms, unique, IndexLayout.Normalize(source)),
-            (id, value) => select(id, value).Where(by => by is not null).Select(by => format.Write(by))
+            (id, value) => select(format, id, value)
         );
         return new LoomIndex<TBy, TKey, TValue>(Source with { Index = index }, format);
     }

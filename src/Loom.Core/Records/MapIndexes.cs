@@ -97,8 +97,6 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     /// <inheritdoc cref="SelectorCheck.RequireAsync"/>
     public ValueTask RequireFitAsync(CancellationToken ct) => Declaration?.RequireAsync(ct) ?? ValueTask.CompletedTask;
 
-    public int PositionOf(IndexLayout index) => all.IndexOf(index);
-
     public object KeyOf(string id) => readKey(id);
 
     public bool Has(string id) => All.Any(index => index.Id == id);
@@ -131,11 +129,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     public ReadOnlyMemory<byte> Carry(IndexValues[] values) =>
         values.Length == 0 && !IsDeclared
             ? default(ReadOnlyMemory<byte>)
-            : new IndexedValues(
-                IsDeclared ? IndexedWrite.Declared : IndexedWrite.Complete,
-                values,
-                PendingSeen
-            ).Write();
+            : IndexedValues.Write(IsDeclared ? IndexedWrite.Declared : IndexedWrite.Complete, values, PendingSeen);
 
     /// <summary>The indexes that the store has for this map.</summary>
     public async ValueTask<StoredIndex[]> ReadStoredAsync(Reader reader, CancellationToken ct)

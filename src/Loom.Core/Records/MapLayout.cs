@@ -12,9 +12,7 @@ internal sealed class MapLayout<TKey, TValue>
     private const int PutsToCompare = 16;
 
     private readonly Lock gate = new();
-
-    // In the order of the indexes. Each gets the id and the value of a record.
-    private readonly List<Func<string, TValue, IndexValues>> selectors = [];
+    private readonly byte[] recordPrefixBytes;
     private readonly Func<string, TKey> readKey;
     private RecordFormat<TValue> format;
     private int comparedPuts;
@@ -45,9 +43,13 @@ internal sealed class MapLayout<TKey, TValue>
         RecordPrefix = name + "/r/";
         Indexes = new MapIndexes(name, options.ContentionTimeout, id => ReadKey(id)!) { IdParts = keys.PartCount };
         VersionKey = Indexes.Keys.Version;
+        recordPrefixBytes = Indexes.Keys.Record([]);
         format = new(serializer);
         this.readKey = readKey;
     }
+
+    /// <summary>Gets the id and the value of a record, and gives its values in one index.</summary>
+    private delegate IndexValues Selector(string id, TValue value);
 
     public string Name { get; }
 
@@ -66,31 +68,20 @@ internal sealed class MapLayout<TKey, TValue>
     public bool HasVersions { get; set; }
 
     /// <param name="definition">What the store will keep about it.</param>
-    /// <param name="select">Gets the id and the value of a record, and gives the indexed values as text.</param>
-    public IndexLayout AddIndex(IndexDefinition definition, Func<string, TValue, IEnumerable<string>> select)
+    /// <param name="select">Gets the id and the value of a record, and gives the indexed values, each once.</param>
+    public IndexLayout AddIndex(IndexDefinition definition, Func<string, TValue, ReadOnlyMemory<byte>[]> select)
     {
         string indexId = definition.Id;
-        IndexLayout index = new(definition, OfStored);
-        lock (gate)
-        {
-            Indexes.Add(index);
-            selectors.Add(Of);
-        }
-
+        Selector selector = (id, value) => new(indexId, select(id, value));
+        IndexLayout index = new(definition, selector, OfStored);
+        Indexes.Add(index);
         return index;
-
-        IndexValues Of(string id, TValue value)
-        {
-            string[] texts = [.. select(id, value)];
-            string[] distinct = texts.Length > 1 ? [.. texts.Distinct()] : texts;
-            return new(indexId, Array.ConvertAll(distinct, static text => (ReadOnlyMemory<byte>)KeyText.Bytes(text)));
-        }
 
         IndexValues OfStored(KeyValue record)
         {
             string id = IdOf(record);
             _ = ReadKey(id);
-            IndexValues values = Select(definition.Name, Of, id, ReadValue(id, record));
+            IndexValues values = Select(definition.Name, selector, id, ReadValue(id, record));
             RequireSmall(id, [values]);
             return values;
         }
@@ -130,12 +121,18 @@ internal sealed class MapLayout<TKey, TValue>
     public NewRecord Prepare(string id, TValue value, long basis = 0)
     {
         byte[] bytes = format.Serializer.WriteRecord(value);
-        if (Indexes.All.Count == 0)
+        IReadOnlyList<IndexLayout> indexes = Indexes.All;
+        if (indexes.Count == 0)
         {
             return new(bytes, [], basis);
         }
 
-        IndexValues[] indexed = [.. Selectors().Select(select => select(id, value))];
+        IndexValues[] indexed = new IndexValues[indexes.Count];
+        for (int i = 0; i < indexed.Length; i++)
+        {
+            indexed[i] = ((Selector)indexes[i].Selector)(id, value);
+        }
+
         RequireSmall(id, indexed);
         if (comparedPuts < PutsToCompare)
         {
@@ -149,7 +146,7 @@ internal sealed class MapLayout<TKey, TValue>
     /// <summary>What a value that was read from the store has in an index.</summary>
     /// <exception cref="LoomException">UnreadableRecord: the selector has thrown.</exception>
     public IndexValues ValuesIn(IndexLayout index, string id, TValue value) =>
-        Select(index.Name, SelectorOf(index), id, value);
+        Select(index.Name, (Selector)index.Selector, id, value);
 
     /// <summary>What a stored value has in the unique indexes. It has none if a selector throws, so that an update can mend it.</summary>
     public IndexValues[] UniqueValuesOf(string id, TValue value)
@@ -195,7 +192,13 @@ internal sealed class MapLayout<TKey, TValue>
 
     public string IdOf(KeyValue record) => KeyText.Of(Indexes.Keys.IdOf(record.Key));
 
-    public byte[] KeyOf(string id) => KeyText.Bytes(RecordPrefix + id);
+    public byte[] KeyOf(string id)
+    {
+        byte[] key = new byte[recordPrefixBytes.Length + KeyText.Strict.GetByteCount(id)];
+        recordPrefixBytes.CopyTo(key, 0);
+        KeyText.Strict.GetBytes(id, key.AsSpan(recordPrefixBytes.Length));
+        return key;
+    }
 
     public TKey ReadKey(string id)
     {
@@ -209,26 +212,9 @@ internal sealed class MapLayout<TKey, TValue>
         }
     }
 
-    public TValue ReadValue(string id, KeyValue record) => format.Read(RecordPrefix + id, record.Value);
+    public TValue ReadValue(string id, KeyValue record) => format.Read(new(RecordPrefix, id), record.Value);
 
-    /// <summary>The lock waits for an index that is being added just as the list is fixed.</summary>
-    private List<Func<string, TValue, IndexValues>> Selectors()
-    {
-        lock (gate)
-        {
-            return selectors;
-        }
-    }
-
-    private Func<string, TValue, IndexValues> SelectorOf(IndexLayout index)
-    {
-        lock (gate)
-        {
-            return selectors[Indexes.PositionOf(index)];
-        }
-    }
-
-    private IndexValues Select(string index, Func<string, TValue, IndexValues> select, string id, TValue value)
+    private IndexValues Select(string index, Selector select, string id, TValue value)
     {
         try
         {
@@ -260,9 +246,9 @@ internal sealed class MapLayout<TKey, TValue>
         }
     }
 
-    private void RequireSmall(string id, IndexValues[] values)
+    private void RequireSmall(string id, ReadOnlySpan<IndexValues> values)
     {
-        if (IndexedValues.ListBytes(values) is > IndexedValues.MaxListBytes and var bytes)
+        if (IndexList.BytesOf(values) is > IndexList.MaxBytes and var bytes)
         {
             throw IndexErrors.TooLarge(RecordPrefix + id, bytes);
         }

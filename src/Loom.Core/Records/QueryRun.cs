@@ -215,7 +215,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     private bool Gives(IndexLayout index, string id, TValue value, ReadOnlySpan<byte> entry)
     {
         ReadOnlySpan<byte> indexed = Map.Indexes.Keys.ValueInEntry(entry, index.Id, Map.Indexes.IdParts);
-        foreach (ReadOnlyMemory<byte> own in Map.ValuesIn(index, id, value).Values)
+        foreach (ReadOnlyMemory<byte> own in Map.ValuesIn(index, id, value).Values.Each())
         {
             if (own.Span.SequenceEqual(indexed))
             {

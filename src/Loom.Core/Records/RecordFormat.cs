@@ -13,12 +13,12 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
     /// <summary>The version that the map writes while old servers still run. Null: it writes its own.</summary>
     public OlderVersion? Older { get; init; }
 
-    public TValue Read(string key, ReadOnlyMemory<byte> stored)
+    public TValue Read(KeyName key, ReadOnlyMemory<byte> stored)
     {
         (int version, ReadOnlyMemory<byte> bytes) = RecordVersion.Split(stored);
         return version == Version ? Serializer.Read(key, bytes)
-            : version < Version ? Upgraded(key, version, bytes)
-            : throw TypedErrors.NewerRecord(key, version, Version);
+            : version < Version ? Upgraded(key.ToString(), version, bytes)
+            : throw TypedErrors.NewerRecord(key.ToString(), version, Version);
     }
 
     /// <summary>The bytes to store. Unknown members stay only within one version: in another they mean something else.</summary>

@@ -45,7 +45,7 @@ internal static class Serializers
             ? throw TypedErrors.NoValue(value is ILoomResult ? value.GetType() : typeof(KeyValue))
             : serializer.Write(value);
 
-    public static T Read<T>(this ILoomSerializer<T> serializer, string key, ReadOnlyMemory<byte> bytes)
+    public static T Read<T>(this ILoomSerializer<T> serializer, KeyName key, ReadOnlyMemory<byte> bytes)
     {
         try
         {
@@ -53,7 +53,7 @@ internal static class Serializers
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            throw TypedErrors.Unreadable(key, typeof(T), exception);
+            throw TypedErrors.Unreadable(key.ToString(), typeof(T), exception);
         }
     }
 

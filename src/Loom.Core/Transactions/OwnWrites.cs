@@ -10,8 +10,16 @@ internal static class OwnWrites
 
     /// <summary>The puts and deletes of a branch that may change the range, in their order.</summary>
     /// <exception cref="InvalidOperationException">One of them depends on the conditions of a nested transaction.</exception>
-    public static Operation[] Within(KeyRange range, ReadPosition at) =>
-        at.Count == 0 ? [] : [.. Find(range, at.Writes.Near(range, at.Count), isConditional: false)];
+    public static Operation[] Within(KeyRange range, ReadPosition at)
+    {
+        List<Operation>? found = null;
+        foreach (Operation write in at.Writes.Near(range, at.Count))
+        {
+            Find(range, write, isConditional: false, ref found);
+        }
+
+        return found is null ? [] : [.. found];
+    }
 
     /// <summary>How many stored keys the writes can delete; null: any number.</summary>
     public static int? MostDeleted(Operation[] writes) =>
@@ -56,25 +64,21 @@ internal static class OwnWrites
             put.KeepLease ? old?.Lease ?? LeaseId.None : put.Lease
         );
 
-    private static IEnumerable<Operation> Find(KeyRange range, IEnumerable<Operation> branch, bool isConditional)
+    /// <summary>Adds to <paramref name="found"/>, which is made at the first hit, because most reads have none.</summary>
+    private static void Find(KeyRange range, Operation operation, bool isConditional, ref List<Operation>? found)
     {
-        foreach (Operation operation in branch)
+        if (operation is NestedOperation { Transaction: var nested })
         {
-            if (operation is NestedOperation { Transaction: var nested })
+            bool hasConditions = nested.Compares.Count > 0;
+            foreach (Operation inner in hasConditions ? nested.Success.Concat(nested.Failure) : nested.Success)
             {
-                IEnumerable<Operation> inner =
-                    nested.Compares.Count == 0
-                        ? Find(range, nested.Success, isConditional)
-                        : Find(range, nested.Success.Concat(nested.Failure), isConditional: true);
-                foreach (Operation write in inner)
-                {
-                    yield return write;
-                }
+                Find(range, inner, isConditional || hasConditions, ref found);
             }
-            else if (Changes(operation, range))
-            {
-                yield return isConditional ? throw TransactionErrors.ReadsConditionalWrite() : operation;
-            }
+        }
+        else if (Changes(operation, range))
+        {
+            found ??= [];
+            found.Add(isConditional ? throw TransactionErrors.ReadsConditionalWrite() : operation);
         }
     }
 

@@ -54,11 +54,11 @@ internal sealed class WriteList
     }
 
     /// <summary>Of the first <paramref name="count"/> writes, all that may change a range, in their order. It may give more.</summary>
-    public IEnumerable<Operation> Near(KeyRange range, int count)
+    public ReadOnlySpan<Operation> Near(KeyRange range, int count)
     {
         if (!range.IsSingle || count <= FewWrites)
         {
-            return all.Take(count);
+            return CollectionsMarshal.AsSpan(all)[..Math.Min(count, all.Count)];
         }
 
         if (ofKeys is null)
@@ -75,8 +75,8 @@ internal sealed class WriteList
         return ofKey is null && others!.Count == 0 ? [] : At(others!.Concat(ofKey ?? []), count);
     }
 
-    private IEnumerable<Operation> At(IEnumerable<int> positions, int count) =>
-        positions.Where(position => position < count).Order().Select(position => all[position]);
+    private Operation[] At(IEnumerable<int> positions, int count) =>
+        [.. positions.Where(position => position < count).Order().Select(position => all[position])];
 
     private void Note(int position)
     {

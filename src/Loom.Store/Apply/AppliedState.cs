@@ -196,6 +196,7 @@ internal sealed class AppliedState
     private bool Install(in Change change, in RecordMark mark)
     {
         KeyIndex keys = Generation.Index;
+        staged.Indexes.NoteChange(change.Key.Span);
         bool replaces = keys.TryGetNewest(change.Key.Span, out KeyHead old);
         content.Add(change.At, change.IsTombstone, mark, replaces ? old : null);
         if (replaces && !old.IsDeleted && (old.Mark.HasLease || Backlog.HasKey(change.Key.Span)))

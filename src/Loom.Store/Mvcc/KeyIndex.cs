@@ -27,6 +27,12 @@ namespace Loom.Store.Mvcc;
 /// </remarks>
 internal sealed partial class KeyIndex
 {
+    /// <summary>A search in a leaf fetches the entries of so many steps together. A full leaf then takes two waits, and not six.</summary>
+    private const int StepsAhead = 3;
+
+    /// <summary>A walk fetches the entry that it will reach after so many others.</summary>
+    private const int EntriesAhead = 4;
+
     private readonly EntrySlab entries = new();
     private readonly KeyTable table;
     private readonly KeyHistories histories = new();
@@ -218,8 +224,13 @@ internal sealed partial class KeyIndex
     {
         int low = 0,
             high = leaf.Count;
-        while (low < high)
+        for (int step = 0; low < high; step++)
         {
+            if (step % StepsAhead == 0)
+            {
+                ExpectSearch(leaf, low, high, StepsAhead);
+            }
+
             int middle = (low + high) >>> 1;
             int order = KeyOf(leaf, middle).SequenceCompareTo(key);
             if (order == 0)
@@ -240,6 +251,26 @@ internal sealed partial class KeyIndex
 
         position = low;
         return false;
+    }
+
+    /// <summary>Asks the processor for all entries that the next steps of a binary search may look at, so that their cache misses overlap.</summary>
+    private void ExpectSearch(KeyLeaf leaf, int low, int high, int steps)
+    {
+        for (; steps > 0 && low < high; steps--)
+        {
+            int middle = (low + high) >>> 1;
+            entries.Expect(leaf.Entries[middle]);
+            ExpectSearch(leaf, low, middle, steps - 1);
+            low = middle + 1;
+        }
+    }
+
+    private void ExpectAt(KeyLeaf leaf, int position)
+    {
+        if (position >= 0 && position < leaf.Count)
+        {
+            entries.Expect(leaf.Entries[position]);
+        }
     }
 
     private ReadOnlySpan<byte> KeyOf(KeyLeaf leaf, int position) => entries.KeyOf(leaf.Entries[position]);
@@ -283,6 +314,7 @@ internal sealed partial class KeyIndex
 
         for (; position < leaf.Count; position++)
         {
+            ExpectAt(leaf, position + EntriesAhead);
             ReadOnlySpan<byte> key = KeyOf(leaf, position);
             if (!end.IsEmpty && key.SequenceCompareTo(end) >= 0)
             {
@@ -334,6 +366,7 @@ internal sealed partial class KeyIndex
 
         for (int position = behind - 1; position >= 0; position--)
         {
+            ExpectAt(leaf, position - EntriesAhead);
             ReadOnlySpan<byte> key = KeyOf(leaf, position);
             if (key.SequenceCompareTo(start) < 0)
             {

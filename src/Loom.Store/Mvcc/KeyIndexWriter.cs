@@ -149,6 +149,13 @@ internal sealed partial class KeyIndex
     /// <summary>Remembers the way to a key, or to where it belongs.</summary>
     private void Descend(ReadOnlySpan<byte> key)
     {
+        DescendToLeaf(key);
+        Locate(pathLeaf, key, out pathPosition);
+    }
+
+    /// <summary>Remembers the way to the leaf of a key. It spares the search in the leaf, which has most of the cache misses.</summary>
+    private void DescendToLeaf(ReadOnlySpan<byte> key)
+    {
         KeyNode node = top;
         pathDepth = 0;
         while (node is KeyBranch branch)
@@ -160,7 +167,6 @@ internal sealed partial class KeyIndex
         }
 
         pathLeaf = (KeyLeaf)node;
-        Locate(pathLeaf, key, out pathPosition);
     }
 
     /// <summary>Makes the head of an entry its newest older change, and <paramref name="next"/> its state.</summary>
@@ -180,7 +186,7 @@ internal sealed partial class KeyIndex
 
         if (old.Head.IsDeleted != next.Head.IsDeleted)
         {
-            Descend(entries.KeyOf(entry));
+            DescendToLeaf(entries.KeyOf(entry));
             OwnPath();
             AddToSums(next.Head.IsDeleted ? -1 : 1);
         }

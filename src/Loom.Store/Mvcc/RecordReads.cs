@@ -23,9 +23,13 @@ internal static class RecordReads
             throw new RecordGoneException(at);
         }
 
-        KeyValue pair = RecordCodec.Read(at, record);
-        return pair.Key.Span.SequenceEqual(key) ? pair : throw OfAnotherKey(at);
+        return RequireKey(RecordCodec.Read(at, record), at, key);
     }
+
+    /// <summary>Returns the pair that was read at a place, after it has checked that this is the key which the index has there.</summary>
+    /// <exception cref="LoomException">Corruption: the record belongs to another key.</exception>
+    public static KeyValue RequireKey(KeyValue pair, RecordKey at, ReadOnlySpan<byte> key) =>
+        pair.Key.Span.SequenceEqual(key) ? pair : throw OfAnotherKey(at);
 
     /// <summary>Only the value. It may lie in <paramref name="buffer"/>.</summary>
     public static ReadOnlySpan<byte> ReadValue(

@@ -21,15 +21,42 @@ internal static class IndexRule
             return 0;
         }
 
+        state.Derived.Discard();
+
         // A list, so that every member stages the entries in the same order.
         List<MapChanges> maps = [];
         Dictionary<ReadOnlyMemory<byte>, MapChanges> byName = new(KeyEquality.Instance);
-        foreach (ReadOnlyMemory<byte> key in WrittenKeys(state))
+        foreach (ref readonly Change change in state.Batch.Span)
+        {
+            if (state.Batch.IsLastOfItsKey(change))
+            {
+                Note(change.Key);
+            }
+        }
+
+        // A put that only reindexes its record has staged nothing.
+        foreach (PutOperation put in state.IndexedPuts)
+        {
+            if (put.OnlyReindexes && !state.Batch.TryFind(put.Key, out _))
+            {
+                Note(put.Key);
+            }
+        }
+
+        LoomErrorCode refusal = 0;
+        for (int i = 0; i < maps.Count && refusal == 0; i++)
+        {
+            refusal = maps[i].Complete(mayRefuse);
+        }
+
+        return refusal;
+
+        void Note(ReadOnlyMemory<byte> key)
         {
             MapPart part = MapKeys.PartOf(key.Span, out int nameLength);
             if (part == MapPart.None)
             {
-                continue;
+                return;
             }
 
             if (!byName.TryGetValue(key[..nameLength], out MapChanges? map))
@@ -41,14 +68,6 @@ internal static class IndexRule
 
             map.Add(part, key);
         }
-
-        LoomErrorCode refusal = 0;
-        for (int i = 0; i < maps.Count && refusal == 0; i++)
-        {
-            refusal = maps[i].Complete(mayRefuse);
-        }
-
-        return refusal;
     }
 
     /// <summary>Most commands write no map that has indexes. They allocate next to nothing here.</summary>
@@ -59,36 +78,18 @@ internal static class IndexRule
             return true;
         }
 
-        ReadOnlySpan<byte> withoutIndexes = default;
         foreach (ref readonly Change change in state.Batch.Span)
         {
             MapPart part = MapKeys.PartOf(change.Key.Span, out int nameLength);
-            ReadOnlyMemory<byte> name = change.Key[..nameLength];
-            if (part == MapPart.IndexState)
+            if (
+                part == MapPart.IndexState
+                || (part != MapPart.None && state.Indexes.Of(change.Key[..nameLength]).Length > 0)
+            )
             {
                 return true;
             }
-
-            if (part == MapPart.None || (!withoutIndexes.IsEmpty && name.Span.SequenceEqual(withoutIndexes)))
-            {
-                continue;
-            }
-
-            if (state.HadAny(new MapKeys(name).IndexStates))
-            {
-                return true;
-            }
-
-            withoutIndexes = name.Span;
         }
 
         return false;
     }
-
-    /// <summary>Each key once. A put that only reindexes its record has staged nothing.</summary>
-    private static IEnumerable<ReadOnlyMemory<byte>> WrittenKeys(StagedView state) =>
-        state
-            .Batch.Changes.Select(change => change.Key)
-            .Concat(state.IndexedPuts.Select(put => put.Key))
-            .Distinct(KeyEquality.Instance);
 }

@@ -41,7 +41,7 @@ internal static class LeaseKeysRule
         {
             long from = IfEndsWithKeys(state.Leases.LeaseOf(change.Key.Span), state.Leases);
             long to = IfEndsWithKeys(change.Lease, state.Leases);
-            if (from == to || !IsLastOfItsKey(change, state.Batch))
+            if (from == to || !state.Batch.IsLastOfItsKey(change))
             {
                 continue;
             }
@@ -63,8 +63,4 @@ internal static class LeaseKeysRule
 
     private static long IfEndsWithKeys(long id, LeaseTable leases) =>
         id != 0 && leases.TryFind(id, out Lease lease) && lease.EndsWithKeys ? id : 0;
-
-    /// <summary>A transaction may delete a key and put it again. Only its last change says where the key ends up.</summary>
-    private static bool IsLastOfItsKey(in Change change, WriteBatch batch) =>
-        batch.Span.Length == 1 || (batch.TryFind(change.Key, out Change last) && last.At == change.At);
 }

@@ -32,14 +32,14 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
     /// <summary>Stages the changes of the entries. Returns why the command must be refused, or 0.</summary>
     public LoomErrorCode Complete(bool mayRefuse)
     {
-        List<IndexState> indexes = ReadIndexes();
-        if (writesDerived && indexes.Count > 0 && mayRefuse)
+        IndexState[] indexes = ReadIndexes();
+        if (writesDerived && indexes.Length > 0 && mayRefuse)
         {
             return LoomErrorCode.OutdatedMap;
         }
 
         dropped.ForEach(Drop);
-        if (dropped.Count > 0 && indexes.Count == 0)
+        if (dropped.Count > 0 && indexes.Length == 0)
         {
             state.Delete(keys.Derived);
         }
@@ -54,31 +54,13 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
             }
         }
 
+        state.Derived.Flush();
         return entries.CheckUnique();
     }
 
     /// <summary>The indexes that the map has after the command.</summary>
-    private List<IndexState> ReadIndexes()
-    {
-        List<ReadOnlyMemory<byte>> found = writesState
-            ? state.Keys(keys.IndexStates)
-            : state.KeysBefore(keys.IndexStates);
-        List<(string Index, string State)> states = found.ConvertAll(key => keys.ReadState(key.Span));
-        List<IndexState> indexes = [];
-        foreach ((string index, string flag) in states.Distinct())
-        {
-            if (flag == "")
-            {
-                indexes.Add(
-                    new(index, Has(index, MapKeys.Built), Has(index, MapKeys.Enforced), keys.Pending(index, []))
-                );
-            }
-        }
-
-        return indexes;
-
-        bool Has(string index, string flag) => state.TryGetHead(keys.State(index, flag), out _);
-    }
+    private IndexState[] ReadIndexes() =>
+        writesState ? IndexState.ReadAll(keys, state.Keys(keys.IndexStates)) : state.Indexes.Of(keys.Name);
 
     /// <summary>The lists of the records still name its entries. That does no harm, because each entry is looked up.</summary>
     private void Drop(string index)
@@ -87,10 +69,4 @@ internal sealed class MapChanges(MapKeys keys, StagedView state)
         state.Delete(keys.Entries(index));
         state.Delete(keys.Pending(index));
     }
-}
-
-/// <summary>What apply knows of an index. <see cref="MapKeys"/> says what the states mean.</summary>
-internal sealed record IndexState(string Id, bool IsBuilt, bool IsEnforced, byte[] PendingPrefix)
-{
-    public bool IsUnique { get; } = IndexDefinition.IsUniqueId(Id);
 }

@@ -58,13 +58,13 @@ internal static class RangeReads
     {
         ResponsePage page = new(isKeysOnly: false);
         List<KeyValue> pairs = new(gets.Count);
-        bool[] exists = new bool[gets.Count];
+        RecordKey?[] places = new RecordKey?[gets.Count];
         for (int i = 0; i < gets.Count; i++)
         {
             RangeQuery query = ((RangeOperation)gets[i]).Query;
             Finder finder = default;
             state.Visit(query.Range, query.Revision.Number, ref finder);
-            exists[i] = finder.Head is not null;
+            places[i] = finder.Head?.At;
             if (finder.Head is { } head && !page.Add(head, null))
             {
                 page.MoveTo(state, pairs);
@@ -75,7 +75,9 @@ internal static class RangeReads
         OperationResult[] results = new OperationResult[gets.Count];
         for (int i = 0, next = 0; i < gets.Count; i++)
         {
-            results[i] = RangeRule.ResultOfGet(exists[i] ? pairs[next++] : null, state.Revision);
+            ReadOnlySpan<byte> key = ((RangeOperation)gets[i]).Query.Range.Start.Span;
+            KeyValue? pair = places[i] is { } at ? RecordReads.RequireKey(pairs[next++], at, key) : null;
+            results[i] = RangeRule.ResultOfGet(pair, state.Revision);
         }
 
         return results;

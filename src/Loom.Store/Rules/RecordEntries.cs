@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
@@ -11,47 +12,60 @@ namespace Loom.Store.Rules;
 /// <param name="keys">The map.</param>
 /// <param name="indexes">Its indexes after the command.</param>
 /// <param name="state">With the writes of the command.</param>
-internal sealed class RecordEntries(MapKeys keys, List<IndexState> indexes, StagedView state)
+internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedView state)
 {
+    /// <summary>Values of up to so many bytes in all are searched. Only more are worth a table.</summary>
+    private const int FewValuesBytes = 256;
+
     private readonly List<NewUniqueValue> toCheck = [];
+
+    // The new list of the present record: the id and the values of each index in which it has any.
+    private readonly List<ReadOnlyMemory<byte>> listParts = [];
     private bool isTooLong;
 
     /// <summary>Makes the entries of a record follow what the command has done to it. Returns a refusal, or 0.</summary>
+    /// <remarks>The writes go to <see cref="StagedView.Derived"/>, which the caller flushes after the last record.</remarks>
     public LoomErrorCode Update(ReadOnlyMemory<byte> record)
     {
         ReadOnlyMemory<byte> id = keys.IdOf(record);
         IndexedValues? next = state.TryGetHead(record, out _) ? state.IndexedValuesOf(record) : null;
-        if (next is not null && Admit(next) is not 0 and var refusal)
+        if (next is { } put && Admit(put) is not 0 and var refusal)
         {
             return refusal;
         }
 
-        if (indexes.Count == 0)
+        if (indexes.Length == 0)
         {
             return 0;
         }
 
         byte[] listPrefix = keys.ListPrefix(id.Span);
-        ReadOnlyMemory<byte> oldList = state.KeysBefore(KeyRange.Prefix(listPrefix)).FirstOrDefault();
-        List<IndexValues> had = oldList.IsEmpty ? [] : IndexedValues.ReadList(oldList[listPrefix.Length..]) ?? [];
-        List<IndexValues> has = [];
+        byte[]? oldList = state.FirstKeyBefore(KeyRange.Prefix(listPrefix));
+        IndexList had = oldList is null ? default : IndexList.Read(oldList.AsMemory(listPrefix.Length)) ?? default;
+        listParts.Clear();
         foreach (IndexState index in indexes)
         {
-            IndexValues old = IndexedValues.Find(had, index.Id) ?? new(index.Id, []);
-            IndexValues now = Update(index, id, old, next);
-            if (now.Values.Count > 0)
+            _ = had.TryFind(index.IdBytes, out ReadOnlyMemory<byte> old);
+            ReadOnlyMemory<byte> now = Update(index, id, old, next);
+            if (!now.IsEmpty)
             {
-                has.Add(now);
+                listParts.Add(index.IdBytes);
+                listParts.Add(now);
             }
         }
 
-        ReplaceList(oldList, listPrefix, has);
+        ReplaceList(oldList, listPrefix);
         return isTooLong ? LoomErrorCode.RequestTooLarge : 0;
     }
 
     /// <summary>Checks the values that records have newly got, against the state after all updates. Returns a refusal, or 0.</summary>
     public LoomErrorCode CheckUnique()
     {
+        if (toCheck.Count == 0)
+        {
+            return 0;
+        }
+
         foreach (NewUniqueValue one in toCheck)
         {
             if (IsTaken(one))
@@ -77,7 +91,7 @@ internal sealed class RecordEntries(MapKeys keys, List<IndexState> indexes, Stag
         int known = 0;
         foreach (IndexState index in indexes)
         {
-            if (put.Find(index.Id) is not null)
+            if (put.Indexes.TryFind(index.IdBytes, out _))
             {
                 known++;
             }
@@ -93,92 +107,104 @@ internal sealed class RecordEntries(MapKeys keys, List<IndexState> indexes, Stag
     private static bool MayLack(IndexedWrite kind, IndexState index) =>
         kind is IndexedWrite.Correction or IndexedWrite.Reindex || (kind == IndexedWrite.Declared && !index.IsEnforced);
 
-    /// <summary>Returns the values that the record has in the index afterwards.</summary>
+    /// <summary>Returns the values that the record has in the index afterwards, as <see cref="PackedParts"/>.</summary>
     /// <param name="index">The index.</param>
     /// <param name="id">The record.</param>
     /// <param name="old">What its list has for this index.</param>
     /// <param name="put">What its put has brought, or null if it is deleted.</param>
-    private IndexValues Update(IndexState index, ReadOnlyMemory<byte> id, IndexValues old, IndexedValues? put)
+    private ReadOnlyMemory<byte> Update(
+        IndexState index,
+        ReadOnlyMemory<byte> id,
+        ReadOnlyMemory<byte> old,
+        IndexedValues? put
+    )
     {
         byte[] mark = [.. index.PendingPrefix, .. id.Span];
-        IndexValues? next = put is null ? new(index.Id, []) : put.Find(index.Id);
-        if (next is null)
+        ReadOnlyMemory<byte> next = default;
+        if (put is { } brought && !brought.Indexes.TryFind(index.IdBytes, out next))
         {
             // The old entries stay until the record is indexed. Most writes keep them, and their values stay taken.
-            if (put!.Kind != IndexedWrite.Reindex)
+            if (brought.Kind != IndexedWrite.Reindex)
             {
-                Put(mark, default);
+                state.Derived.Put(Checked(mark));
             }
 
             return old;
         }
 
-        state.Delete(KeyRange.Single(mark));
-        foreach (ReadOnlyMemory<byte> gone in Without(old.Values, next.Values).Each())
+        state.Derived.Delete(mark);
+        DeleteGone(index, id, old, next);
+        foreach (ReadOnlyMemory<byte> value in new PackedParts(next))
         {
-            state.Delete(KeyRange.Single(keys.Entry(index.Id, gone.Span, id.Span)));
-        }
-
-        foreach (ReadOnlyMemory<byte> value in next.Values.Each())
-        {
-            Add(index, id, value, put!);
+            Add(index, id, value, put!.Value);
         }
 
         return next;
     }
 
-    /// <summary>Most indexes have one value for each record, and that needs no table.</summary>
-    private static IReadOnlyList<ReadOnlyMemory<byte>> Without(
-        IReadOnlyList<ReadOnlyMemory<byte>> old,
-        IReadOnlyList<ReadOnlyMemory<byte>> next
-    ) =>
-        (old, next) switch
-        {
-            ([], _) => old,
-            ([var had], [var has]) => had.Span.SequenceEqual(has.Span) ? [] : old,
-            _ => [.. old.Except(next, KeyEquality.Instance)],
-        };
-
-    private void Add(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> value, IndexedValues put)
+    /// <summary>Deletes the entries of the values that are in <paramref name="old"/>, and not in <paramref name="next"/>.</summary>
+    private void DeleteGone(
+        IndexState index,
+        ReadOnlyMemory<byte> id,
+        ReadOnlyMemory<byte> old,
+        ReadOnlyMemory<byte> next
+    )
     {
-        byte[] entry = keys.Entry(index.Id, value.Span, id.Span);
-        if (state.TryGetHead(entry, out _))
+        if (old.IsEmpty || old.Span.SequenceEqual(next.Span))
         {
             return;
         }
 
-        Put(entry, id);
-        if (index.IsUnique && put.Kind != IndexedWrite.Reindex && !MapKeys.HasNull(value.Span))
+        PackedParts staying = new(next);
+        HashSet<ReadOnlyMemory<byte>>? table =
+            next.Length > FewValuesBytes ? new(staying.ToList(), KeyEquality.Instance) : null;
+        foreach (ReadOnlyMemory<byte> value in new PackedParts(old))
         {
-            toCheck.Add(new(index, value, id, put.PendingSeen));
+            bool stays = table?.Contains(value) ?? staying.Contains(value.Span);
+            if (!stays)
+            {
+                state.Derived.Delete(MapKeys.EntryAfter(index.EntryPrefix, value.Span, id.Span));
+            }
         }
     }
 
-    private void ReplaceList(ReadOnlyMemory<byte> old, byte[] prefix, List<IndexValues> list)
+    /// <summary>Also a value that the old list has may lack its entry, because the index was dropped and defined again.</summary>
+    private void Add(IndexState index, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> value, in IndexedValues put)
     {
-        byte[] next = list.Count == 0 ? [] : IndexedValues.WriteList(prefix, list);
-        if (old.Span.SequenceEqual(next))
+        byte[] entry = MapKeys.EntryAfter(index.EntryPrefix, value.Span, id.Span);
+        bool mustBeFree = index.IsUnique && put.Kind != IndexedWrite.Reindex && !MapKeys.HasNull(value.Span);
+        if (mustBeFree && !state.TryGetHead(entry, out _))
+        {
+            toCheck.Add(new(index, value, id, put.PendingSeen));
+        }
+
+        state.Derived.PutIfAbsent(Checked(entry), id);
+    }
+
+    private void ReplaceList(byte[]? old, byte[] prefix)
+    {
+        byte[] next = listParts.Count == 0 ? [] : PackedParts.Write(prefix, CollectionsMarshal.AsSpan(listParts));
+        if (old.AsSpan().SequenceEqual(next))
         {
             return;
         }
 
-        if (!old.IsEmpty)
+        if (old is not null)
         {
-            state.Delete(KeyRange.Single(old));
+            state.Derived.Delete(old);
         }
 
         if (next.Length > 0)
         {
-            Put(next, default);
+            state.Derived.Put(Checked(next));
         }
     }
 
-    private void Put(byte[] key, ReadOnlyMemory<byte> value)
+    /// <summary>Returns a key that is about to be put, and notes whether it is too long.</summary>
+    private byte[] Checked(byte[] key)
     {
         isTooLong |= key.Length > OperationLimits.MaxKeyBytes;
-        bool exists = state.TryGetHead(key, out KeyHead head);
-        long created = exists ? head.Create : state.Batch.BeginRevision + 1;
-        state.Batch.Put(key, value, created, exists ? head.Version + 1 : 1, lease: 0);
+        return key;
     }
 
     /// <summary>

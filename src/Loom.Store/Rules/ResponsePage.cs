@@ -18,7 +18,7 @@ internal sealed class ResponsePage(bool isKeysOnly)
     /// <summary>What counts for a record whose size the index does not know: an older version.</summary>
     public const int UnknownBytes = MaxBytes / 16;
 
-    private readonly List<RecordKey> places = new(32);
+    private readonly List<RecordKey> places = new(isKeysOnly ? 0 : 32);
 
     // Of a response without values: the pairs for which the index is enough; null where the record is read.
     private readonly List<KeyValue?>? known = isKeysOnly ? [] : null;

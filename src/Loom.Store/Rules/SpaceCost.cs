@@ -41,7 +41,7 @@ internal static class SpaceCost
         put.IndexedValues.IsEmpty
             ? 0
             : (2L * put.IndexedValues.Length)
-                + ((IndexedValues.Read(put.IndexedValues)?.Indexes.Sum(one => one.Values.Count) ?? 0) + 1L)
+                + ((IndexedValues.Read(put.IndexedValues)?.Indexes.ValueCount ?? 0) + 1L)
                     * (PutOverheadBytes + put.Key.Length);
 
     // etcd does not look into nested transactions, so that puts in them pass a full store. Ours count.

@@ -21,6 +21,12 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     /// <summary>The puts of the entry that have brought values for indexes, in their order.</summary>
     public List<PutOperation> IndexedPuts { get; } = [];
 
+    /// <summary>The indexes of each map when the entry comes.</summary>
+    public InstalledIndexes Indexes => field ??= new(this);
+
+    /// <summary>Takes the writes that follow from the entry for the indexes of maps.</summary>
+    public DerivedWrites Derived => field ??= new(this, index);
+
     public long Revision => Batch.Revision;
 
     public long CompactRevision { get; private set; } = -1;
@@ -232,11 +238,11 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     {
         if (indexedValues is null)
         {
-            indexedValues = new(KeyEquality.Instance);
+            indexedValues = new(IndexedPuts.Count, KeyEquality.Instance);
             foreach (PutOperation put in IndexedPuts)
             {
                 // RequestChecks has refused a put whose values cannot be read.
-                indexedValues[put.Key] = IndexedValues.Read(put.IndexedValues)!;
+                indexedValues[put.Key] = IndexedValues.Read(put.IndexedValues)!.Value;
             }
         }
 
@@ -261,12 +267,12 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return keys;
     }
 
-    /// <summary>Whether a range had a live key before the entry.</summary>
-    public bool HadAny(KeyRange range)
+    /// <summary>The first key of a range that was live before the entry, or null if there was none.</summary>
+    public byte[]? FirstKeyBefore(KeyRange range)
     {
-        Counter<EveryKey> all = new(default);
-        ReadView.Visit(index, range, long.MaxValue, ref all);
-        return all.Keys > 0;
+        FirstKey first = default;
+        ReadView.Visit(index, range, long.MaxValue, ref first);
+        return first.Key;
     }
 
     private bool IsStaged(RecordKey at) => at.Main > Batch.BeginRevision;
@@ -290,6 +296,17 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         {
             keys.Add(key.ToArray());
             return keys.Count < limit;
+        }
+    }
+
+    private struct FirstKey : IKeyVisitor
+    {
+        public byte[]? Key { get; private set; }
+
+        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
+        {
+            Key = key.ToArray();
+            return false;
         }
     }
 

@@ -124,6 +124,10 @@ internal sealed class WriteBatch
         return isFound;
     }
 
+    /// <summary>A transaction may delete a key and put it again. Only its last change says where the key ends up.</summary>
+    public bool IsLastOfItsKey(in Change change) =>
+        changes.Count == 1 || (TryFind(change.Key, out Change last) && last.At == change.At);
+
     /// <summary>
     /// Newest staged change of each key in a range, in key order. It costs what it finds, not what is staged: an entry
     /// may stage millions and ask often.

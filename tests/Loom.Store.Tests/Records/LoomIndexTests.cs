@@ -147,6 +147,82 @@ internal sealed class LoomIndexTests
         Assert.That(store.Entries("users"), Has.Length.EqualTo(2).And.Contain("email=c"));
     }
 
+    /// <summary>After a compaction, the query can return only the records that it has read in advance. So they can be counted.</summary>
+    [Test]
+    public async Task A_query_of_an_index_holds_at_most_8_MiB_of_records()
+    {
+        const int Records = 20;
+        const int RecordBytes = 512 << 10;
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, byte[]> map = new(store, "m");
+        LoomIndex<int, int, byte[]> byLength = map.AddIndex("length", value => value.Length);
+        for (int key = 0; key < Records; key++)
+        {
+            await map.PutAsync(key, new byte[RecordBytes]);
+        }
+
+        Assert.That(await byLength.All().KeysAsync(), Is.EqualTo(Enumerable.Range(0, Records)));
+
+        int held = 0;
+        await Assert.ThatAsync(
+            async () =>
+            {
+                await foreach (LoomRecord<int, byte[]> _ in byLength.All())
+                {
+                    held++;
+                    await store.Maintenance.CompactAsync(await store.PutAsync("other", held));
+                }
+            },
+            Throws
+                .InstanceOf<LoomException>()
+                .With.Property(nameof(LoomException.Code))
+                .EqualTo(LoomErrorCode.Compacted)
+        );
+        Assert.That(held, Is.InRange(2, (8 << 20) / RecordBytes));
+    }
+
+    /// <summary>Apply gathers the writes of entries, and compares long lists in another way than short ones.</summary>
+    [Test]
+    public async Task A_changed_list_of_any_length_changes_only_the_entries_that_differ([Values(3, 200)] int length)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, int[]> map = new(store, "m");
+        map.AddListIndex("n", numbers => numbers);
+        await map.PutAsync(1, [.. Enumerable.Range(0, length)]);
+        Revision first = store.Status.Revision;
+
+        await map.PutAsync(1, [.. Enumerable.Range(2, length)]);
+
+        Assert.That(store.Entries("m"), Is.EqualTo(Enumerable.Range(2, length).Select(number => $"n={number:d20}")));
+        Assert.That(
+            store.Range(KeyRange.Prefix("m/i/n")).KeyValues.Count(entry => entry.ModRevision > first),
+            Is.EqualTo(2)
+        );
+    }
+
+    [Test]
+    public async Task A_refused_commit_leaves_no_entry_for_the_next_write()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, int> map = new(store, "m");
+        map.AddIndex("n", number => number);
+        await map.PutAsync(1, 1);
+
+        // The entries of the first record are worked out before the second one is refused.
+        await Assert.ThatAsync(
+            () =>
+                store.CommitAsync(t =>
+                {
+                    t.Put(map, 2, 2);
+                    t.Put(RecordKey("m", 3), 3);
+                }),
+            Refused(LoomErrorCode.OutdatedMap)
+        );
+        await map.PutAsync(4, 4);
+
+        Assert.That(store.Entries("m"), Is.EqualTo(new[] { $"n={1:d20}", $"n={4:d20}" }));
+    }
+
     [Test]
     public async Task An_update_in_place_moves_the_entry()
     {

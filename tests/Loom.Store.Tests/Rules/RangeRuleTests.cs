@@ -4,6 +4,7 @@ using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
+using Loom.Store.Rules;
 using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -179,6 +180,36 @@ internal sealed class RangeRuleTests
             Is.True
         );
         Assert.That(records.Reads - filtered, Is.EqualTo(7));
+    }
+
+    [Test]
+    public void A_record_of_another_key_is_corruption_for_one_get_and_for_several([Values(1, 2)] int gets)
+    {
+        using MemoryRecordStore records = new();
+        KeyIndex index = new();
+        Add(new(2, 0), key: "a"u8.ToArray(), keyInRecord: "a"u8.ToArray());
+        Add(new(2, 1), key: "b"u8.ToArray(), keyInRecord: "c"u8.ToArray());
+        index.Publish();
+        ReadView view = new(index, records, revision: 2, compactRevision: -1);
+        Operation[] reads = [new RangeOperation(KeyRange.Single("a")), new RangeOperation(KeyRange.Single("b"))];
+
+        Assert.That(
+            () => TransactionRule.Read(new Transaction([], reads[^gets..], []), view, out _),
+            Throws
+                .InstanceOf<LoomException>()
+                .With.Property(nameof(LoomException.Code))
+                .EqualTo(LoomErrorCode.Corruption)
+                .And.Message.Contains("2.1 belongs to another key")
+        );
+
+        void Add(RecordKey at, byte[] key, byte[] keyInRecord)
+        {
+            Change change = new(at, false, keyInRecord, "value"u8.ToArray(), at.Main, 1, 0);
+            byte[] record = new byte[RecordCodec.Size(change)];
+            RecordCodec.Write(change, record);
+            records.Append(at, record);
+            index.Put(key, at, at.Main, 1, RecordMark.Of(at, record));
+        }
     }
 
     [Test]

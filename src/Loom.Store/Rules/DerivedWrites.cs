@@ -1,0 +1,76 @@
+using Loom.Store.Mvcc;
+
+namespace Loom.Store.Rules;
+
+/// <summary>
+/// Stages the writes of index entries, lists and pending marks, in the order of the calls. Each write must look its key up,
+/// which usually misses the processor's cache. So the writes are gathered first, and the misses of many keys overlap.
+/// They are all staged once <see cref="Flush"/> has returned. Only the applier uses it.
+/// </summary>
+internal sealed class DerivedWrites(StagedView state, KeyIndex index)
+{
+    /// <summary>What the processor fetches for more keys would leave its first cache before it is used.</summary>
+    private const int MaxGathered = 64;
+
+    private readonly List<Write> gathered = new(MaxGathered);
+    private readonly ulong[] hashes = new ulong[MaxGathered];
+
+    private enum WriteKind
+    {
+        Put,
+        PutIfAbsent,
+        Delete,
+    }
+
+    /// <summary>Puts an empty value. A key that exists gets a new revision.</summary>
+    public void Put(ReadOnlyMemory<byte> key) => Gather(new(WriteKind.Put, key, default));
+
+    public void PutIfAbsent(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value) =>
+        Gather(new(WriteKind.PutIfAbsent, key, value));
+
+    /// <summary>Deletes a key if it exists.</summary>
+    public void Delete(ReadOnlyMemory<byte> key) => Gather(new(WriteKind.Delete, key, default));
+
+    /// <summary>Stages all gathered writes.</summary>
+    public void Flush()
+    {
+        index.Expect(hashes.AsSpan(0, gathered.Count));
+        foreach (Write write in gathered)
+        {
+            Stage(write);
+        }
+
+        gathered.Clear();
+    }
+
+    /// <summary>Drops the writes that a refused command has left behind.</summary>
+    public void Discard() => gathered.Clear();
+
+    private void Gather(Write write)
+    {
+        hashes[gathered.Count] = KeyEquality.Hash(write.Key.Span);
+        gathered.Add(write);
+        if (gathered.Count == MaxGathered)
+        {
+            Flush();
+        }
+    }
+
+    private void Stage(Write write)
+    {
+        if (write.Kind == WriteKind.Delete)
+        {
+            state.Delete(KeyRange.Single(write.Key));
+        }
+        else if (!state.TryGetHead(write.Key, out KeyHead head))
+        {
+            state.Batch.Put(write.Key, write.Value, create: state.Batch.BeginRevision + 1, version: 1, lease: 0);
+        }
+        else if (write.Kind == WriteKind.Put)
+        {
+            state.Batch.Put(write.Key, write.Value, head.Create, head.Version + 1, lease: 0);
+        }
+    }
+
+    private readonly record struct Write(WriteKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value);
+}

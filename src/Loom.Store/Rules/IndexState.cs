@@ -1,0 +1,43 @@
+using System.Text;
+using Loom.Store.Model;
+
+namespace Loom.Store.Rules;
+
+/// <summary>What apply knows of an index. <see cref="MapKeys"/> says what the states mean.</summary>
+internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isEnforced)
+{
+    public string Id => id;
+
+    public bool IsBuilt => isBuilt;
+
+    public bool IsEnforced => isEnforced;
+
+    public bool IsUnique { get; } = IndexDefinition.IsUniqueId(id);
+
+    /// <summary>The id in UTF-8, as an <see cref="IndexList"/> has it.</summary>
+    public byte[] IdBytes { get; } = Encoding.UTF8.GetBytes(id);
+
+    public byte[] EntryPrefix { get; } = keys.EntryPrefix(id);
+
+    public byte[] PendingPrefix { get; } = keys.Pending(id, []);
+
+    /// <summary>The indexes of a map, in the order of their definitions' keys.</summary>
+    /// <param name="keys">The map.</param>
+    /// <param name="found">Its keys in the range <see cref="MapKeys.IndexStates"/>.</param>
+    public static IndexState[] ReadAll(MapKeys keys, List<ReadOnlyMemory<byte>> found)
+    {
+        List<(string Index, string State)> states = found.ConvertAll(key => keys.ReadState(key.Span));
+        HashSet<(string Index, string State)> all = [.. states];
+        return
+        [
+            .. from one in states.Distinct()
+            where one.State == ""
+            select new IndexState(
+                keys,
+                one.Index,
+                all.Contains((one.Index, MapKeys.Built)),
+                all.Contains((one.Index, MapKeys.Enforced))
+            ),
+        ];
+    }
+}
