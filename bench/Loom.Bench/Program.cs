@@ -101,6 +101,21 @@ internal static class Program
                 (rtt, o, r, token) => WanRun.RunAsync(Numbers(rtt), r, Output(o, "wan"), commandLine, token)
             ),
             Simple(
+                "wan-prefixes",
+                "one table of wan alone: a put outside and inside of a leased prefix, against no read leases",
+                output,
+                root,
+                roundTrips,
+                (rtt, o, r, token) =>
+                    LeasedPrefixesRun.RunAsync(
+                        new Links(Numbers(rtt)),
+                        r,
+                        Output(o, "wan-prefixes"),
+                        commandLine,
+                        token
+                    )
+            ),
+            Simple(
                 "restart",
                 "time and CPU to the first read of a member, and to the first write of all three, after kill -9",
                 output,

@@ -41,8 +41,12 @@ internal interface IRaftNode : IAsyncDisposable
     /// <summary>A barrier that asks the leader (R1). It neither uses a read lease nor asks for one.</summary>
     ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>The read lease that is valid now, or null. The call makes this member ask for one, or keep it.</summary>
-    ReadLease? TakeReadLease() => null;
+    /// <summary>
+    /// The read lease for this scope that is valid now, or null. If the configuration has this scope, the call makes this
+    /// member ask for a lease, or keep it.
+    /// </summary>
+    /// <param name="scope">A <see cref="Configuration.ReadLeaseScope"/> that the whole read lies in (G9).</param>
+    ReadLease? TakeReadLease(string scope = "") => null;
 
     /// <summary>Completes once the entry that a lease has named is applied here. Under a new leader it asks that one.</summary>
     ValueTask<long> WaitForAsync(ReadLease lease, long index, CancellationToken cancellationToken) =>

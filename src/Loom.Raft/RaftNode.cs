@@ -218,7 +218,7 @@ public sealed class RaftNode : IRaftNode
     ValueTask<long> IRaftNode.ReadIndexAsync(CancellationToken cancellationToken) => ReadIndexAsync(cancellationToken);
 
     /// <inheritdoc/>
-    ReadLease? IRaftNode.TakeReadLease() => host.TakeReadLease();
+    ReadLease? IRaftNode.TakeReadLease(string scope) => host.TakeReadLease(scope);
 
     /// <inheritdoc/>
     ValueTask<long> IRaftNode.WaitForAsync(ReadLease lease, long index, CancellationToken cancellationToken) =>

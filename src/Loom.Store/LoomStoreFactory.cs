@@ -12,6 +12,7 @@ using Loom.Store.Inspection;
 using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
+using Loom.Store.Reads;
 using Loom.Store.Repair;
 using Loom.Store.Replica;
 using Loom.Store.Storage;
@@ -63,6 +64,7 @@ internal static class LoomStoreFactory
             );
         raft.BeforeNewHistory = histories is null ? null : histories.BeforeNewHistoryAsync;
         raft.LacksData = () => machine.Records is IStoredRecords { Repair.LacksCopies: true };
+        raft.ParseLeaseScope = static prefixes => new LeasedKeys(prefixes);
         raft.KeptCopy = () => histories?.Kept?.Path;
         EventKeeper? events = null;
         try

@@ -189,6 +189,7 @@ internal static class Program
             damaged records              {total.RecordsDamaged} (repaired {total.Repaired}, lacked by a snapshot {total.Stubs}; appliers that waited {total.DataPauses}, for a snapshot {total.DataPausesReplaced})
             leases ended by time         {total.LeasesEnded} (asked for too early, and spared: {total.LeasesSpared})
             reads by a read lease        {total.LeaseReads} at once, {total.LeaseWaits} after a wait
+            reads with leased prefixes   {total.ReadsInsidePrefixes} by a lease, {total.ReadsOutsidePrefixes} outside (steps with a commit that a holder lacked {total.StepsPastHolders})
             observers                    {fed.Joined} (paused {fed.Hung}, stopped by a wrong state {fed.WrongStates})
             calls through observers      {fed.Calls} acknowledged, {fed.FencedWrites} fenced writes, {fed.LeaseRounds} rounds by a read lease
             sources lost                 {fed.SourcesLost} (tail overrun {fed.Overruns}, source jumped {fed.SourceJumps}, removed {fed.SourceRemoved}; next one behind {fed.SourceBehind})

@@ -218,7 +218,7 @@ internal sealed class ImmediateNode : IRaftNode
     }
 
     /// <inheritdoc/>
-    public ReadLease? TakeReadLease() => Lease;
+    public ReadLease? TakeReadLease(string scope = "") => Lease?.Scope == scope ? Lease : null;
 
     /// <inheritdoc/>
     public ValueTask TransferLeadershipAsync(

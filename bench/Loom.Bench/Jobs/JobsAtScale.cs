@@ -42,7 +42,13 @@ internal static class JobsAtScale
     /// <summary>One worker in each datacenter. The first of two times compiles the code.</summary>
     public static async Task<string> SchedulesAsync(string root, int concurrency, CancellationToken token)
     {
-        LoomStore[] stores = await LibraryReads.OpenStoresAsync(root, new Links([30, 30, 30]), leases: false, token);
+        LoomStore[] stores = await LibraryReads.OpenStoresAsync(
+            root,
+            new Links([30, 30, 30]),
+            leases: false,
+            [],
+            token
+        );
         using CancellationTokenSource stop = new();
         List<(DateTimeOffset Due, TimeSpan Late)> begun = [];
         Task[] workers =

@@ -18,6 +18,7 @@ internal static class StepsAtScale
             root,
             new Links([RoundTrip, RoundTrip, RoundTrip]),
             leases: false,
+            [],
             token
         );
         await stores[0].ReadBarrierAsync(token);

@@ -22,7 +22,7 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
 
     public static async Task<LibraryReads> OpenAsync(string root, Links links, bool leases, CancellationToken token)
     {
-        LibraryReads cluster = new(await OpenStoresAsync(root, links, leases, token), links);
+        LibraryReads cluster = new(await OpenStoresAsync(root, links, leases, [], token), links);
         await cluster.LoadAsync(token);
         return cluster;
     }
@@ -32,6 +32,7 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
         string root,
         Links links,
         bool leases,
+        string[] leasedPrefixes,
         CancellationToken token
     )
     {
@@ -60,6 +61,7 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
                             InitialCluster = members,
                             ListenPeerUrls = [$"http://127.0.0.1:{ports[i]}"],
                             ReadLeases = leases,
+                            ReadLeasePrefixes = leasedPrefixes,
                             PreferredDatacenters = [LoomNodePeer.DatacenterOf(Links.Leader)],
                             TestPeerDelays = Enumerable
                                 .Range(0, 3)

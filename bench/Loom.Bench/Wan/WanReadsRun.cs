@@ -23,6 +23,7 @@ internal static class WanReadsRun
         );
         Add($"| in the library | without leases | with leases | ratio |\n|---|---|---|---|");
         await LibraryAsync(links, root, Add, token);
+        Add($"\n{(await LeasedPrefixesRun.MeasureAsync(links, root, token)).TrimEnd()}");
 
         Add(
             $"\n| etcd's Range in the farthest datacenter, one client | p50 ms | times as fast as etcd |\n|---|---|---|"

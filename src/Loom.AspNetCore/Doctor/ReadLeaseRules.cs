@@ -24,7 +24,10 @@ internal static class ReadLeaseRules
             where own.Seconds >= ShortestSeconds
             select own.Writes / own.Seconds,
         ];
-        if (leader is null || counted.Length == 0)
+
+        // No member counts how many of the writes have a leased prefix, and the other writes wait for no holder.
+        bool hasPrefixes = cluster.Examined.Any(one => one.Facts.ReadLeasePrefixes is { Length: > 0 });
+        if (leader is null || counted.Length == 0 || hasPrefixes)
         {
             return [];
         }

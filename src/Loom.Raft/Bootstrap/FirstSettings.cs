@@ -48,9 +48,10 @@ internal sealed record FirstSettings(IReadOnlyList<string> Offered, TimeSpan Rea
 
     /// <summary>What this member and all of these voters offer.</summary>
     public IEnumerable<string> AgreedWith(IEnumerable<PeerHello> voters) =>
-        Offered
-            .Where(setting => voters.All(voter => voter.Settings.Contains(setting)))
-            .Select(setting =>
-                setting == LeasesOn ? $"{ClusterSettings.ReadLeases}={GoDuration.Write(ReadLease)}" : setting
-            );
+        Offered.Where(setting => voters.All(voter => voter.Settings.Contains(setting))).Select(WithLeaseDuration);
+
+    private string WithLeaseDuration(string setting) =>
+        ClusterSettings.SplitScope(setting) is (LeasesOn, var scope)
+            ? ClusterSettings.JoinScope($"{ClusterSettings.ReadLeases}={GoDuration.Write(ReadLease)}", scope)
+            : setting;
 }

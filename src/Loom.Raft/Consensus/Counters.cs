@@ -5,8 +5,8 @@ namespace Loom.Raft.Consensus;
 /// <summary>
 /// E9 on the leader: chooses the members that count commitment themselves (<see cref="CommitCounter"/>). A member
 /// counts while it waits for a proposal, if both it and the leader's quorum are far away. Everywhere else the commit
-/// notice comes as soon as reports would, so none are sent. No member counts while a read lease is out, because only the
-/// leader knows what the holders have received (G3).
+/// notice comes as soon as reports would, so none are sent. No member counts an entry that waits for the holder of a read
+/// lease, because only the leader knows what the holders have received (G3, G9).
 /// </summary>
 internal sealed class Counters(CoreState state, LeaderLeases leases)
 {
@@ -18,19 +18,18 @@ internal sealed class Counters(CoreState state, LeaderLeases leases)
     /// <summary>No counter has called a later entry committed in this term. Reads must see this one (R1).</summary>
     public long Countable { get; private set; }
 
-    private bool MayCount =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("G3-counters-beside-leases") ||
-#endif
-        leases.Granted.Count == 0;
-
     /// <summary>A new term: what was counted before lies below its first entry.</summary>
     public void Begin() => Countable = 0;
 
     /// <summary>The log ends with proposals of this member, which were not sent to the others yet.</summary>
     public void Proposed(Progress sender, ReadOnlySpan<Progress> members)
     {
-        if (MayCount && sender.CountsUpTo < state.Log.LastIndex && IsFar(sender) && !HasNearQuorum(members))
+        if (
+            sender.CountsUpTo < state.Log.LastIndex
+            && IsFar(sender)
+            && MayCount(state.Log.LastIndex)
+            && !HasNearQuorum(members)
+        )
         {
             sender.CountsUpTo = state.Log.LastIndex;
             MatchReport.Send(state, sender.Id, state.Log.LastIndex);
@@ -42,7 +41,8 @@ internal sealed class Counters(CoreState state, LeaderLeases leases)
     {
         long known = Math.Max(previous, state.Commit);
         ulong counters = 0;
-        for (int i = 0; MayCount && i < Math.Min(members.Length, MaxPositions); i++)
+        int positions = MayCount(last) ? Math.Min(members.Length, MaxPositions) : 0;
+        for (int i = 0; i < positions; i++)
         {
             counters |= members[i].CountsUpTo > known ? 1UL << i : 0;
         }
@@ -54,6 +54,12 @@ internal sealed class Counters(CoreState state, LeaderLeases leases)
 
         return counters;
     }
+
+    private bool MayCount(long index) =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("G3-counters-beside-leases") ||
+#endif
+        leases.AllowCounting(index);
 
     private bool IsFar(Progress member) =>
         member.LeastRoundTripNanoseconds >= state.Options.FarRoundTripNanoseconds

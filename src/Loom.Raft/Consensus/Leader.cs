@@ -38,9 +38,10 @@ internal sealed class Leader
     public Leader(CoreState state)
     {
         this.state = state;
-        log = new LeaderLog(state);
+        AwaitedEntries awaited = new(state);
+        log = new LeaderLog(state, awaited);
         promises = new LeaderPromises(state, log, rounds);
-        leases = new LeaderLeases(state, log, promises);
+        leases = new LeaderLeases(state, log, promises, awaited);
         counters = new Counters(state, leases);
         replicator = new Replicator(state, rounds, counters, promises);
         contact = new QuorumContact(state, rounds, replicator);
@@ -193,6 +194,9 @@ internal sealed class Leader
         reads.SendRoundIfDue();
         return true;
     }
+
+    /// <inheritdoc cref="LeaderLeases.LimitOf"/>
+    public long CommitLimitOf(GrantedLease lease) => leases.LimitOf(lease);
 
     public void Heard(MemberId peer) => replicator.Find(peer)?.Heard(state.Now);
 
@@ -411,7 +415,7 @@ internal sealed class Leader
     /// E5: an index is committed once a CommitQuorum holds it flushed and its entry is of this term; what lies below it
     /// is committed by it.
     /// Counting replicas of an older term's entry would commit what a later leader may still overwrite (figure 8).
-    /// G3: each holder of a read lease must have received it, too.
+    /// G3: each holder of a read lease must have received it too, unless it lies outside the scope of the leases (G9).
     /// </summary>
     private void AdvanceCommit()
     {

@@ -1,7 +1,9 @@
+using Loom.Raft.Consensus.ReadLeases;
+
 namespace Loom.Raft.Consensus;
 
 /// <summary>Appends the entries of the leader's term to its own log, stamped with cluster time (T5).</summary>
-internal sealed class LeaderLog(CoreState state)
+internal sealed class LeaderLog(CoreState state, AwaitedEntries awaited)
 {
     /// <summary>Index of this term's first entry: everything that former leaders committed lies below it.</summary>
     public long FirstOfTerm { get; private set; }
@@ -25,6 +27,7 @@ internal sealed class LeaderLog(CoreState state)
     public void Append(Entry[] entries, long bytes)
     {
         state.Log.Log.Append(entries);
+        awaited.Note(entries);
         state.ClusterTime.Appended(entries[^1].ClusterTime);
         if (bytes <= state.Options.AppendBytes)
         {

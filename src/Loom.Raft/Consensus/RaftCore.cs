@@ -196,6 +196,9 @@ internal sealed class RaftCore
     /// <summary>On a leader: the leases of other members, for which each commit waits (G3); elsewhere none.</summary>
     public IReadOnlyList<GrantedLease> GrantedLeases => state.Role == RaftRole.Leader ? leader.GrantedLeases : [];
 
+    /// <summary>Returns the index up to which one of the <see cref="GrantedLeases"/> lets this leader commit (G3, G9).</summary>
+    public long CommitLimitOf(GrantedLease lease) => leader.CommitLimitOf(lease);
+
     /// <summary>On a leader: a quorum has flushed up to here, and only holders delay the commit. Elsewhere the commit index.</summary>
     public long QuorumIndex => state.Role == RaftRole.Leader ? leader.QuorumIndex : state.Commit;
 

@@ -35,6 +35,12 @@ internal sealed record RaftCoreOptions
     /// <summary>Where successors should stand, unless the configuration says it. The best datacenter comes first.</summary>
     public IReadOnlyList<string> PreferredDatacenters { get; init; } = [];
 
+    /// <summary>
+    /// Turns the text of <see cref="Configuration.ReadLeaseScope"/> into a test of whether a command entry may change that
+    /// scope (G9). By default there is no such function, and each entry waits for the holders of read leases.
+    /// </summary>
+    public Func<string, Predicate<Entry>>? LeaseScopeTest { get; init; }
+
     /// <summary>Election timeout E: the longest silence that a member waits for.</summary>
     public long ElectionTimeoutNanoseconds { get; init; } = RaftOptionTable.ElectionTimeout.Default.Ticks * 100;
 

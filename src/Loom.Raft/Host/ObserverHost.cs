@@ -78,8 +78,8 @@ internal sealed class ObserverHost : RaftHost
         follower.Start();
     }
 
-    /// <summary>An observer holds no lease. Its next round of reads may use that of its source (O4).</summary>
-    public override ReadLease? TakeReadLease()
+    /// <summary>An observer holds no lease. Its next round of reads may use that of its source, if that covers the whole state (O4).</summary>
+    public override ReadLease? TakeReadLease(string scope = "")
     {
         hasReaders = true;
         return null;

@@ -59,7 +59,7 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     public abstract void Start(CancellationToken cancellationToken);
 
     /// <summary>The read lease of this replica, if it is valid now. The read must have begun before this call (G4).</summary>
-    public abstract ReadLease? TakeReadLease();
+    public abstract ReadLease? TakeReadLease(string scope = "");
 
     /// <summary>Status with what the connections know.</summary>
     public abstract RaftNodeStatus Status();

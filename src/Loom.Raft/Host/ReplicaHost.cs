@@ -119,8 +119,8 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     }
 
     /// <summary>The read lease of this member, if it is valid now. The read must have begun before this call (G4).</summary>
-    public override ReadLease? TakeReadLease() =>
-        running?.Replica.Lease.Take() is { } lease && Now < lease.Until ? lease : null;
+    public override ReadLease? TakeReadLease(string scope = "") =>
+        running?.Replica.Lease.Take(scope) is { } lease && Now < lease.Until ? lease : null;
 
     /// <summary>Status with what the connections know.</summary>
     public override RaftNodeStatus Status()

@@ -127,6 +127,7 @@ internal sealed class ReplicaOpening(
                 ElectionTimeoutNanoseconds = context.Options.ElectionTimeout.Ticks * 100,
                 RoundTripTo = peers.Transport.RoundTripTo,
                 PreferredDatacenters = context.Options.PreferredDatacenters,
+                LeaseScopeTest = Proposals.EntryScope.TestOf(context.Options.ParseLeaseScope),
                 MayVote = identity.MayVoteIn(from.Configurations[^1].Configuration),
                 FoundNoLeader = peers.Formation.FoundNoLeader,
             },

@@ -6,7 +6,7 @@ using Loom.Raft.Options;
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// The settings of a configuration, as text by name (E13). This library acts on the six that are named here. It only
+/// The settings of a configuration, as text by name (E13). This library acts on those that are named here. It only
 /// keeps the others, for the state machine. Names and texts are in the log: never change their meaning.
 /// </summary>
 internal static class ClusterSettings
@@ -17,6 +17,9 @@ internal static class ClusterSettings
     public const string FailoverDelay = "autopilot-failover-delay";
     public const string RemovalDelay = "autopilot-removal-delay";
     public const string PreferredDatacenters = "preferred-datacenters";
+
+    /// <summary>Keeps what follows the first comma in the value of <see cref="ReadLeases"/>. No user sets it by this name.</summary>
+    public const string ReadLeaseScope = "read-lease-scope";
 
     public const string On = "on";
     public const string Off = "off";
@@ -37,7 +40,7 @@ internal static class ClusterSettings
     public static string? Setting(this Configuration configuration, string name) =>
         name switch
         {
-            ReadLeases => DurationOrOff(configuration.ReadLeaseDuration),
+            ReadLeases => JoinScope(DurationOrOff(configuration.ReadLeaseDuration), configuration.ReadLeaseScope),
             Goal => Text(configuration.Goal),
             Level => Text(configuration.FeatureLevel),
             _ => configuration.Settings.GetValueOrDefault(name),
@@ -51,11 +54,8 @@ internal static class ClusterSettings
             (Goal, TwoDatacenters) => configuration with { Goal = PlacementGoal.TwoDatacenters },
             (Goal, _) => null,
             (Level, _) => SpokenLevel(value) is { } level ? configuration with { FeatureLevel = level } : null,
-            (ReadLeases, _) => Duration(value) is { } duration && duration <= LongestReadLease
-                ? configuration with
-                {
-                    ReadLeaseDuration = TimeSpan.FromMilliseconds((long)duration.TotalMilliseconds),
-                }
+            (ReadLeases, _) => SplitScope(value) is var (head, scope) && Duration(head) is { } duration
+                ? configuration.WithReadLeases(duration, scope)
                 : null,
             _ => Math.Max(name.Length, value.Length) <= MaxLength
             && configuration.Settings.SetItem(name, value) is { Count: <= MaxCount } settings
@@ -65,6 +65,32 @@ internal static class ClusterSettings
                 }
                 : null,
         };
+
+    /// <summary>Returns the configuration with such read leases, or null if a configuration cannot hold these values.</summary>
+    /// <param name="configuration">The present configuration.</param>
+    /// <param name="duration">The longest duration of a lease. Zero turns leases off.</param>
+    /// <param name="scope">What the leases cover. An empty text stands for the whole state.</param>
+    public static Configuration? WithReadLeases(this Configuration configuration, TimeSpan duration, string scope)
+    {
+        if (duration > LongestReadLease)
+        {
+            return null;
+        }
+
+        Configuration whole = configuration with
+        {
+            ReadLeaseDuration = TimeSpan.FromMilliseconds((long)duration.TotalMilliseconds),
+            Settings = configuration.Settings.Remove(ReadLeaseScope),
+        };
+        return scope.Length == 0 ? whole : whole.WithSetting(ReadLeaseScope, scope);
+    }
+
+    /// <summary>Splits a value of <see cref="ReadLeases"/> at its first comma: "2s,config/,flags/" has the head "2s".</summary>
+    public static (string Head, string Scope) SplitScope(string value) =>
+        value.Split(',', 2) is [var head, var scope] ? (head, scope) : (value, "");
+
+    /// <summary>The reverse of <see cref="SplitScope"/>.</summary>
+    public static string JoinScope(string head, string scope) => scope.Length == 0 ? head : $"{head},{scope}";
 
     /// <summary>Zero: the autopilot is off.</summary>
     public static TimeSpan FailoverDelayOf(Configuration configuration, TimeSpan own) =>

@@ -40,6 +40,12 @@ public sealed record Configuration(
     [JsonIgnore]
     internal ImmutableSortedDictionary<string, string> Settings { get; init; } = Model.ClusterSettings.None;
 
+    /// <summary>
+    /// The part of the state that read leases cover, as a text that only the state machine understands (G9). It is empty
+    /// if they cover the whole state.
+    /// </summary>
+    internal string ReadLeaseScope => Settings.GetValueOrDefault(Model.ClusterSettings.ReadLeaseScope, "");
+
     /// <summary>The member with this id, or null.</summary>
     public Member? Find(MemberId id)
     {

@@ -136,6 +136,12 @@ public sealed class RaftNodeOptions
     internal IReadOnlyList<string> FirstSettings { get; set; } = [];
 
     /// <summary>
+    /// Turns the text of <see cref="Configuration.ReadLeaseScope"/> into the state machine's test of a write (G9). By
+    /// default there is no such function, and each entry waits for the holders of read leases.
+    /// </summary>
+    internal Func<string, Model.ILeaseScope>? ParseLeaseScope { get; set; }
+
+    /// <summary>
     /// The names of the <see cref="FirstSettings"/> that the operator has chosen. Only these replace the values of a
     /// backup (S8). Default empty.
     /// </summary>

@@ -15,6 +15,12 @@ internal sealed record ReadLease(long Term, long Until, long Index, long Applied
     /// <summary>Writes that a reader looks through at most. It waits for older ones, whatever they write.</summary>
     public const int MaxPending = 1024;
 
+    /// <summary>
+    /// The <see cref="Configuration.ReadLeaseScope"/> for which it holds. If that is not empty, entries behind
+    /// <see cref="Index"/> may be committed, but none that may change a read inside this scope (G9).
+    /// </summary>
+    public string Scope { get; init; } = "";
+
     /// <summary>The newest entry that a read must wait for; 0: it waits for none.</summary>
     /// <param name="scope">What the read looks at.</param>
     /// <param name="affects">Whether a command may change the result of that read.</param>

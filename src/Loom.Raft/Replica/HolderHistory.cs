@@ -36,7 +36,8 @@ internal sealed class HolderHistory(RaftCore core, IRaftLog log)
             // The end of a lease lets all entries pass.
             if (holder.Lease is not null || holder.HadLease)
             {
-                holder.Passed.Note(log, holder.Lease?.Received ?? log.LastIndex, now);
+                long passed = holder.Lease is { } lease ? core.CommitLimitOf(lease) : log.LastIndex;
+                holder.Passed.Note(log, passed, now);
             }
 
             (holder.HadLease, holder.Lease) = (holder.Lease is not null, null);

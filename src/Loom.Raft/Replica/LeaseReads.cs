@@ -29,6 +29,8 @@ internal sealed class LeaseReads(
     private PendingEntry? newest;
     private volatile ReadLease? published;
     private volatile bool hasReaders;
+    private volatile string scopeInForce = core.Configuration.ReadLeaseScope;
+    private Configuration configuration = core.Configuration;
     private long wantedUntil = long.MinValue;
     private bool isWanted;
 
@@ -37,21 +39,35 @@ internal sealed class LeaseReads(
 
     /// <summary>
     /// For a reader, on any thread. It must compare its clock with <see cref="ReadLease.Until"/> after the read has begun.
-    /// Null: there is no lease now, and the member asks for one where the cluster has them.
     /// </summary>
-    public ReadLease? Take()
+    /// <param name="scope">The scope that the read is known to lie in. An empty text stands for a read of the whole state.</param>
+    /// <returns>
+    /// The lease, or null if there is none for exactly this scope. If the cluster has leases for this scope, the member
+    /// asks for one. Any other read leaves it without a lease, so that it slows no write (G9).
+    /// </returns>
+    public ReadLease? Take(string scope = "")
     {
+#if LOOM_MUTATIONS
+        scope = Diagnostics.Mutations.On("G9-barrier-by-scoped-lease") ? scopeInForce : scope;
+#endif
+        if (scope != scopeInForce)
+        {
+            return null;
+        }
+
         // Only a change is written, so that readers on many cores share the line of the cache.
         if (!hasReaders)
         {
             hasReaders = true;
         }
 
-        return published;
+        // The scope may have changed since the first look.
+        return published is { } lease && lease.Scope == scope ? lease : null;
     }
 
     public void Advance(long now)
     {
+        FollowScope();
         long duration = core.Configuration.ReadLeaseDuration.Ticks * 100;
         if (duration == 0 && !isWanted)
         {
@@ -88,6 +104,23 @@ internal sealed class LeaseReads(
         ForgetPending();
     }
 
+    /// <summary>The readers of the former scope say nothing about whether a lease for the new one is worth its cost.</summary>
+    private void FollowScope()
+    {
+        if (ReferenceEquals(configuration, core.Configuration))
+        {
+            return;
+        }
+
+        configuration = core.Configuration;
+        if (configuration.ReadLeaseScope != scopeInForce)
+        {
+            hasReaders = false;
+            wantedUntil = long.MinValue;
+            scopeInForce = configuration.ReadLeaseScope;
+        }
+    }
+
     private void Publish(HeldLease held)
     {
         ReadLease? last = published;
@@ -106,9 +139,10 @@ internal sealed class LeaseReads(
             last is null
             || (last.Term, last.Until, last.Index, last.Applied) != (core.Term, held.Until, held.Index, applied)
             || last.Newest != newest
+            || last.Scope != scopeInForce
         )
         {
-            published = new ReadLease(core.Term, held.Until, held.Index, applied, newest);
+            published = new ReadLease(core.Term, held.Until, held.Index, applied, newest) { Scope = scopeInForce };
         }
     }
 

@@ -27,6 +27,7 @@ internal static class ObserverSettings
                 "autopilot-removal-delay",
                 "preferred-datacenters",
                 "read-leases",
+                "read-lease-prefixes",
                 "quota-backend-bytes",
                 AutoCompactionText.Mode,
                 AutoCompactionText.Retention,

@@ -76,6 +76,9 @@ internal sealed record MemberReport
     /// <summary>The duration of a read lease; 0: the cluster has none.</summary>
     public long ReadLeaseMilliseconds { get; set; }
 
+    /// <summary>The key prefixes that read leases cover, with commas. It is empty if they cover all keys.</summary>
+    public string ReadLeasePrefixes { get; set; } = "";
+
     public bool HoldsReadLease { get; set; }
 
     /// <summary>Linearizable reads by its read lease.</summary>

@@ -38,6 +38,7 @@ internal static class MemberReports
             QuotaBytes = status.QuotaBytes,
             DiskFreeBytes = status.DiskFreeBytes,
             ReadLeaseMilliseconds = (long)cluster.ReadLeaseDuration.TotalMilliseconds,
+            ReadLeasePrefixes = cluster.ReadLeaseScope,
             HoldsReadLease = raft.HoldsReadLease,
             LocalReadsLastMinute = load.LocalReads,
             LeaderReadsLastMinute = load.LeaderReads,

@@ -41,10 +41,19 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
         : then.AutopilotFailoverDelay == TimeSpan.Zero ? "No standby is removed while autopilot-failover-delay is off."
         : $"A standby that has been dead for {GoDuration.Write(TimeToRemoval)} is removed for good, also one that is dead already. To come back, it must be added again.";
 
-    private string ReadLeases() =>
-        then.ReadLeases
-            ? $"A member that reads takes a lease, and then serves linearizable reads without the network. Each write waits for the holders. A dead holder delays writes once, for up to {GoDuration.Write(after.ReadLeaseDuration)}. A dead leader may be replaced that much later."
-            : "All read leases end. Each linearizable read then asks the leader.";
+    private string ReadLeases()
+    {
+        if (!then.ReadLeases)
+        {
+            return "All read leases end. Each linearizable read then asks the leader.";
+        }
+
+        string keys =
+            then.ReadLeasePrefixes.Count == 0
+                ? "A member that reads takes a lease, and then serves linearizable reads of all keys without the network. Each write waits for the holders."
+                : $"A member that reads keys under {string.Join(", ", then.ReadLeasePrefixes)} takes a lease, and then serves linearizable reads of those keys without the network. Writes of those keys wait for the holders. All other reads ask the leader.";
+        return $"{keys} A dead holder delays writes once, for up to {GoDuration.Write(after.ReadLeaseDuration)}. A dead leader may be replaced that much later.";
+    }
 
     private string Goal()
     {

@@ -58,13 +58,19 @@ internal sealed class SettingRequest
         new(LoomErrorCode.InvalidRequest, $"{what}. Nothing was changed. {fix}.");
 
     private string ValueIn(Configuration cluster) =>
-        setting == SharedSetting.ReadLeases ? LeaseDuration(cluster)
+        setting == SharedSetting.ReadLeases ? Leases(cluster)
         : setting == SharedSetting.PreferredDatacenters ? KnownDatacenters(cluster)
         : asked;
 
-    private string LeaseDuration(Configuration cluster)
+    private string Leases(Configuration cluster)
     {
-        if (asked == ClusterSettings.On)
+        (string head, string prefixes) = ClusterSettings.SplitScope(asked);
+        return ClusterSettings.JoinScope(LeaseDuration(head, cluster), prefixes);
+    }
+
+    private string LeaseDuration(string text, Configuration cluster)
+    {
+        if (text == ClusterSettings.On)
         {
             bool isOn = cluster.ReadLeaseDuration > TimeSpan.Zero;
             return GoDuration.Write(isOn ? cluster.ReadLeaseDuration : own.ElectionTimeout);
@@ -72,10 +78,10 @@ internal sealed class SettingRequest
 
         // A holder renews its lease at each heartbeat. A lost one must not end the lease.
         TimeSpan least = RaftOptionTable.HeartbeatsInElectionTimeout * own.HeartbeatInterval;
-        return asked == ClusterSettings.Off || ClusterSettings.Duration(asked) >= least
-            ? asked
+        return text == ClusterSettings.Off || ClusterSettings.Duration(text) >= least
+            ? text
             : throw Wrong(
-                $"A read lease of {asked} is shorter than {RaftOptionTable.HeartbeatsInElectionTimeout} heartbeats",
+                $"A read lease of {text} is shorter than {RaftOptionTable.HeartbeatsInElectionTimeout} heartbeats",
                 $"Use at least {GoDuration.Write(least)}"
             );
     }

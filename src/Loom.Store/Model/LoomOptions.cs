@@ -163,9 +163,22 @@ public sealed class LoomOptions
     /// A member that reads takes a lease, and then serves linearizable reads without the network. Each write waits
     /// until the holders have received it. A dead holder delays writes once, until its lease ends. That is about 0.4 s, and
     /// at most one <see cref="ElectionTimeout"/>. It is the first value of the setting "read-leases", if all members have
-    /// it. Default false.
+    /// it. Default false. To spare the writes of other keys that wait, set <see cref="ReadLeasePrefixes"/> instead.
     /// </summary>
     public bool ReadLeases { get; set; }
+
+    /// <summary>
+    /// Turns read leases on for the keys with these prefixes only, such as <c>["config/"]</c>. Linearizable reads of those
+    /// keys then need no network, and only writes of those keys wait for the holders. All other reads ask the leader.
+    /// Each prefix ends with a slash. For a map, write its name and a slash: "users/" has the records and the indexes of
+    /// the map "users". At most 32 prefixes are allowed. Default empty. Without prefixes, <see cref="ReadLeases"/> decides
+    /// for all keys.
+    /// </summary>
+    /// <remarks>
+    /// A new cluster takes the list if all its members have the same one. In a cluster that exists, change the setting
+    /// "read-leases" instead, for example to "on,config/".
+    /// </remarks>
+    public IReadOnlyList<string> ReadLeasePrefixes { get; set; } = [];
 
     /// <summary>The largest value of <see cref="MaxRequestBytes"/>: 12 MiB.</summary>
     public const int MaxRequestBytesLimit = StoreOptionTable.LargestRequestBytes;
@@ -418,6 +431,7 @@ public sealed class LoomOptions
         [
             // The node checks the bounds of its own options too, in the same words.
             .. ToRaft().Errors().Union(StoreOptionTable.All.SelectMany(row => row.Errors(this))),
+            .. ReadLeaseText.Errors(ReadLeasePrefixes),
             .. Seeds.Count > 0 && (BackupSchedule.Length > 0 || AuditRetentionBytes > 0)
                 ?
                 [

@@ -1,4 +1,3 @@
-using Loom.Platform;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Raft.Options;
@@ -7,7 +6,7 @@ namespace Loom.Store.Model;
 
 /// <summary>One setting of the cluster (E13). <see cref="All"/> is the only list of them.</summary>
 /// <param name="Name">In the log, and for users.</param>
-/// <param name="Source">The flag and the option that give its first value.</param>
+/// <param name="Source">The flags and the options that give its first value.</param>
 /// <param name="Values">What a user may write.</param>
 /// <param name="Own">The value that a member's options give it.</param>
 /// <param name="Parse">The one way to write a user's value; null: it is not allowed.</param>
@@ -22,15 +21,10 @@ internal sealed record SharedSetting(
     public static SharedSetting ReadLeases { get; } =
         new(
             ClusterSettings.ReadLeases,
-            "--read-leases, LoomOptions.ReadLeases",
-            $"off, on, or the duration of a lease such as 2s, at most {GoDuration.Write(ClusterSettings.LongestReadLease)}",
-            options => options.ReadLeases ? ClusterSettings.On : ClusterSettings.Off,
-            text =>
-                text == ClusterSettings.On ? text
-                : ClusterSettings.Duration(text) is { Microseconds: 0, Nanoseconds: 0 } duration
-                && duration <= ClusterSettings.LongestReadLease
-                    ? ClusterSettings.DurationOrOff(duration)
-                : null
+            "--read-leases, --read-lease-prefixes, LoomOptions.ReadLeases, LoomOptions.ReadLeasePrefixes",
+            ReadLeaseText.Values,
+            ReadLeaseText.Of,
+            ReadLeaseText.Parse
         );
 
     public static SharedSetting Goal { get; } =
@@ -100,8 +94,9 @@ internal sealed record SharedSetting(
     public static IReadOnlyList<SharedSetting> All { get; } =
     [ReadLeases, Goal, Quota, History, FailoverDelay, RemovalDelay, PreferredDatacenters, Level];
 
-    /// <summary>Without its dashes.</summary>
-    private string Flag => Source.Split(',')[0].TrimStart('-');
+    /// <summary>The flags that give its first value, without their dashes.</summary>
+    private IEnumerable<string> Flags =>
+        ClusterSettings.Names(Source).Where(name => name[0] == '-').Select(name => name.TrimStart('-'));
 
     /// <summary>
     /// What a member offers as first values. The goal is fixed when the cluster forms. A value that the text cannot
@@ -116,7 +111,10 @@ internal sealed record SharedSetting(
     /// <summary>The settings that the operator has chosen: by a flag of the node, or by an option that is not its default.</summary>
     public static IEnumerable<SharedSetting> Chosen(LoomOptions options) =>
         All.Where(one =>
-            one != Level && (options.HasFlag?.Invoke(one.Flag) ?? one.Own(options) != one.Own(new LoomOptions()))
+            one != Level
+            && (
+                options.HasFlag is { } hasFlag ? one.Flags.Any(hasFlag) : one.Own(options) != one.Own(new LoomOptions())
+            )
         );
 
     /// <summary>The settings of a backup that a cluster of these members keeps (S8), as "name=value".</summary>
@@ -150,6 +148,7 @@ internal sealed record SharedSetting(
 
         options.PlacementGoal = cluster.Goal;
         options.ReadLeases = cluster.ReadLeaseDuration > TimeSpan.Zero;
+        options.ReadLeasePrefixes = ClusterSettings.Names(cluster.ReadLeaseScope);
         options.AutopilotFailoverDelay = ClusterSettings.FailoverDelayOf(cluster, own.AutopilotFailoverDelay);
         options.AutopilotRemovalDelay = ClusterSettings.RemovalDelayOf(cluster, own.AutopilotRemovalDelay);
         options.PreferredDatacenters = ClusterSettings.PreferredDatacentersOf(cluster, own.PreferredDatacenters);

@@ -123,6 +123,16 @@ internal static class StoreOptionTable
             (o, v) => o.ReadLeases = v,
             "read-leases"
         ),
+        Row(
+            new OptionEntry(
+                nameof(LoomOptions.ReadLeasePrefixes),
+                "empty",
+                "turns read leases on for these key prefixes only, such as config/; writes of other keys wait for no holder"
+            ),
+            o => o.ReadLeasePrefixes,
+            (o, v) => o.ReadLeasePrefixes = v,
+            "read-lease-prefixes"
+        ),
         Row(MaxRequestBytes, o => o.MaxRequestBytes, (o, v) => o.MaxRequestBytes = v, "max-request-bytes", OwnParser),
         Row(
             MaxTransactionOperations,

@@ -1,5 +1,4 @@
 using Loom.Raft.Model;
-using Loom.Store.Commands;
 using Loom.Store.Model;
 
 namespace Loom.Store.Reads;
@@ -38,6 +37,30 @@ internal readonly struct ReadScope
         return new ReadScope(ranges.Count == 0 ? AllKeys : ranges);
     }
 
+    /// <summary>Whether a lease for these keys may serve the read, because they have all that it depends on (G9).</summary>
+    public bool IsWithin(LeasedKeys leased)
+    {
+        if (leased.IsWholeState)
+        {
+            return true;
+        }
+
+        if (many is null)
+        {
+            return leased.Contain(one);
+        }
+
+        for (int i = 0; i < many.Count; i++)
+        {
+            if (!leased.Contain(many[i]))
+            {
+                return false;
+            }
+        }
+
+        return many.Count > 0;
+    }
+
     /// <summary>The newest entry that a read by this lease must wait for; 0: it waits for none.</summary>
     public long IndexBy(ReadLease lease) =>
         !IsWholeState ? lease.IndexFor(this, static (entry, scope) => scope.Overlaps(WrittenBy(entry)))
@@ -67,60 +90,13 @@ internal readonly struct ReadScope
     {
         if (entry.Summary is not KeyRange[] written)
         {
-            try
-            {
-                written = WrittenBy(CommandReader.Decode(entry.Payload));
-            }
-            catch (CommandFormatException)
-            {
-                // The applier decides what becomes of this entry.
-                written = AllKeys;
-            }
-
+            written = [.. WrittenKeys.Of(entry.Payload).Take(MaxWrittenRanges + 1)];
+            written = written.Length <= MaxWrittenRanges ? written : AllKeys;
             entry.Summary = written;
         }
 
         return written;
     }
-
-    /// <summary>
-    /// The end of a lease deletes keys that its entry does not name. A change of rights, an alarm or a compaction may
-    /// turn a result into a refusal. So these affect each read.
-    /// </summary>
-    private static KeyRange[] WrittenBy(Command command) =>
-        command switch
-        {
-            PutCommand put => [KeyRange.Single(put.Put.Key)],
-            DeleteCommand delete => [delete.Delete.Range],
-            TransactionCommand own => WrittenBy(own.Transaction).Take(MaxWrittenRanges + 1).ToArray()
-                is { Length: <= MaxWrittenRanges } few
-                ? few
-                : AllKeys,
-            LeaseGrantCommand or LeaseRenewCommand or LeaseExpireCommand { Ids.Count: 0 } or AuditNoteCommand => [],
-            LeaseRevokeCommand or LeaseExpireCommand or CompactCommand or AlarmCommand => AllKeys,
-            AuthCommand or AuthenticateCommand or TokenUseCommand or ImportStep => AllKeys,
-            _ => throw new ArgumentException($"unknown command {command}", nameof(command)),
-        };
-
-    /// <summary>Which branch runs is not known before the entry is applied.</summary>
-    private static IEnumerable<KeyRange> WrittenBy(Transaction transaction) =>
-#if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("G7-transaction-writes-nothing")
-            ? []
-            :
-#endif
-            transaction
-                .Success.Concat(transaction.Failure)
-                .SelectMany(operation =>
-                    operation switch
-                    {
-                        PutOperation put => [KeyRange.Single(put.Key)],
-                        DeleteOperation delete => [delete.Range],
-                        NestedOperation nested => WrittenBy(nested.Transaction),
-                        RangeOperation or ConflictOperation => [],
-                        _ => throw new ArgumentException($"unknown operation {operation}", nameof(transaction)),
-                    }
-                );
 
     private bool Overlaps(KeyRange[] written)
     {

@@ -19,6 +19,7 @@ namespace Loom.Store.Replica;
 internal sealed partial class StoreReplica
 {
     private volatile bool hasCaughtUp;
+    private volatile LeasedKeys leasedKeys = new("");
 
     /// <summary>What was committed before this replica began is applied here.</summary>
     public bool HasCaughtUp => hasCaughtUp;
@@ -156,14 +157,16 @@ internal sealed partial class StoreReplica
                 : WaitForRevisionAsync(consistency.MinimumRevision.Number, cancellationToken);
         }
 
+        scope = consistency.Scope is { } ranges ? new ReadScope(ranges) : scope;
+
         // A lease may name no entry for these keys while this replica still lacks others. Only a barrier shows it whole.
-        if (node.TakeReadLease() is not { } lease || !hasCaughtUp || cancellationToken.IsCancellationRequested)
+        if (TakeReadLease(scope) is not { } lease || !hasCaughtUp || cancellationToken.IsCancellationRequested)
         {
             metrics?.Reads.Add(ReadPath.Leader);
             return ConfirmAsync(cancellationToken);
         }
 
-        long index = (consistency.Scope is { } ranges ? new ReadScope(ranges) : scope).IndexBy(lease);
+        long index = scope.IndexBy(lease);
         metrics?.Reads.Add(index == 0 ? ReadPath.Lease : ReadPath.LeaseAfterWait);
         return index == 0 ? ValueTask.CompletedTask : BarrierAsync(lease, index, cancellationToken);
     }
@@ -218,6 +221,23 @@ internal sealed partial class StoreReplica
         {
             throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
         }
+    }
+
+    /// <summary>
+    /// Returns the lease that may serve this read, or null. The prefixes may change at any moment, so the node gives only
+    /// a lease for exactly those against which the read was checked (G9).
+    /// </summary>
+    private ReadLease? TakeReadLease(ReadScope scope)
+    {
+        string prefixes = node.Configuration.ReadLeaseScope;
+        LeasedKeys leased = leasedKeys;
+        if (leased.Text != prefixes)
+        {
+            leased = new LeasedKeys(prefixes);
+            leasedKeys = leased;
+        }
+
+        return scope.IsWithin(leased) ? node.TakeReadLease(prefixes) : null;
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]

@@ -118,6 +118,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
         (copy.Name, copy.Datacenter, copy.DataDirectory) = (defaults.Name, null, defaults.DataDirectory);
         (copy.InitialCluster, copy.JoinOnly, copy.ListenPeerUrls, copy.PeerTls) = ([], false, [], null);
         (copy.PlacementGoal, copy.PreferredDatacenters, copy.ReadLeases) = (PlacementGoal.Majority, [], false);
+        copy.ReadLeasePrefixes = [];
         return copy.Errors() is { Count: > 0 } faults
             ? throw new ArgumentException("The options cannot be used. " + string.Join(" ", faults), nameof(options))
             : copy;

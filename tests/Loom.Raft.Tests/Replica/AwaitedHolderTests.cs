@@ -57,6 +57,22 @@ public sealed class AwaitedHolderTests
     }
 
     [Test]
+    public void With_a_scope_the_holder_is_named_only_for_the_writes_that_it_has_delayed()
+    {
+        ConfigurationAt basis = Core.Configurations[^1];
+        Configuration next = basis.Configuration.WithReadLeases(TimeSpan.FromSeconds(1), "odd")!;
+        leader.Handle(new ConfigurationRequested(basis, next));
+        Until(() => far.Replica.Lease.Take("odd") is not null);
+        DelayAppends(node => node == far ? 80 : 10);
+        Assert.That(Write(number: 2), Is.Null);
+
+        // The even write comes later than the odd one, and commits with it before the holder has it.
+        _ = leader.Propose(3);
+        Run(30);
+        Assert.That(Write(number: 4)?.Holder, Is.EqualTo(far.Id));
+    }
+
+    [Test]
     public void A_dead_holder_is_named_for_one_write_and_logged_once([Values(0, 800)] long silentBefore)
     {
         cluster.Kill(far);
@@ -102,9 +118,9 @@ public sealed class AwaitedHolderTests
             return true;
         };
 
-    private (MemberId Holder, long Milliseconds)? Write()
+    private (MemberId Holder, long Milliseconds)? Write(long? number = null)
     {
-        ProposalRequest write = leader.Propose(cluster.Now);
+        ProposalRequest write = leader.Propose(number ?? cluster.Now);
         Until(() => leader.CompletionOf(write) is not null);
         EntryTimes times = history.Of(Core.Commit, Core.Term);
         Assert.That(times.Committed, Is.Not.Null);

@@ -48,6 +48,7 @@ internal sealed class ReplicaNode
             Incarnation = incarnation,
             Seed = (ulong)number + 1,
             RoundTripTo = id => cluster.Delay(number, (int)id.Value - 1) + cluster.Delay((int)id.Value - 1, number),
+            LeaseScopeTest = EntryScope.TestOf(static text => new TallyScope(text)),
         };
         RaftCore core = new(
             coreOptions,

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using Loom.Raft.Model;
 
 namespace Loom.Raft.Tests.Replica;
 
@@ -19,6 +20,13 @@ internal sealed class TallyDisk
 }
 
 internal sealed record TallyState(StatePosition At, long[] Seen);
+
+/// <summary>The scope of a read lease, "odd" or "even". It has those of the numbers.</summary>
+internal sealed class TallyScope(string text) : ILeaseScope
+{
+    public bool MayBeChangedBy(ReadOnlyMemory<byte> write) =>
+        long.IsOddInteger(BinaryPrimitives.ReadInt64LittleEndian(write.Span)) == (text == "odd");
+}
 
 /// <summary>
 /// The smallest machine that tells once from twice: it remembers every payload (an eight-byte number) in order.

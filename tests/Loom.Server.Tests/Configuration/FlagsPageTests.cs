@@ -33,6 +33,7 @@ internal sealed class FlagsPageTests
         "reported-etcd-version",
         "preferred-datacenters",
         "read-leases",
+        "read-lease-prefixes",
         "autopilot-removal-delay",
         "leave-on-stop",
         "form-with-standbys",

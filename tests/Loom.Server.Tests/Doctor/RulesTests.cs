@@ -119,6 +119,12 @@ internal sealed class RulesTests
         ("many reads on the leader", p => p.WithLoad("a", reads: 1000, writes: 0), ""),
         ("many near reads", p => p.WithLoad("b", 1000, 0).Link("b", "a").RoundTripMilliseconds = 4.9, ""),
         ("many reads just after a start", p => p.WithLoad("b", 1000, 0)["b"].Root!.Load = new(9, 0, 1000, 0), ""),
+        (
+            "many writes beside leases for prefixes",
+            p =>
+                p.WithLeases("b").WithLoad("b", reads: 1, writes: 100).Everywhere(m => m.ReadLeasePrefixes = "config/"),
+            ""
+        ),
         ("many far reads by lease", p => p.WithLeases("b").WithLoad("b", reads: 1000, writes: 10), ""),
         ("a holder that seldom reads", p => p.WithLeases("b").WithLoad("b", 1, 10), "Note read-lease-costly b"),
         (

@@ -71,6 +71,9 @@ internal sealed class ClusterChecker(Scheduler scheduler, double fastestSpeed, l
     /// <summary>Where the committed entries lie.</summary>
     public DatacenterChecker Datacenters { get; set; } = null!;
 
+    /// <summary>Is told of each entry whenever it appears in a member's log.</summary>
+    public Action<Entry>? EntrySeen { get; set; }
+
     /// <summary>No log holds a configuration that is not committed.</summary>
     public bool IsSettled => members.TrueForAll(m => m.Configurations[^1] <= Membership.Newest.Index);
 
@@ -375,6 +378,7 @@ internal sealed class ClusterChecker(Scheduler scheduler, double fastestSpeed, l
                 foreach (Entry entry in ReadAll(log, same + 1, last))
                 {
                     ObserveEntry(member, entry);
+                    EntrySeen?.Invoke(entry);
                 }
             }
         }

@@ -124,6 +124,14 @@ internal sealed class Coverage
 
     public long LeaseWaits { get; set; }
 
+    /// <summary>Reads that a lease for prefixes served, and reads that asked the leader because they lay outside (G9).</summary>
+    public long ReadsInsidePrefixes { get; set; }
+
+    public long ReadsOutsidePrefixes { get; set; }
+
+    /// <summary>Steps after which an entry was committed that the holder of a valid lease had not received (G9).</summary>
+    public long StepsPastHolders { get; set; }
+
     public ObserverCoverage Observers { get; } = new();
 
     public void Add(Coverage other)
@@ -131,6 +139,9 @@ internal sealed class Coverage
         Observers.Add(other.Observers);
         LeaseReads += other.LeaseReads;
         LeaseWaits += other.LeaseWaits;
+        ReadsInsidePrefixes += other.ReadsInsidePrefixes;
+        ReadsOutsidePrefixes += other.ReadsOutsidePrefixes;
+        StepsPastHolders += other.StepsPastHolders;
         Crashes += other.Crashes;
         PowerCuts += other.PowerCuts;
         CrashesInside += other.CrashesInside;

@@ -21,8 +21,11 @@ internal interface ISimReplica
     /// <summary>The newest term that it knows.</summary>
     long Term { get; }
 
-    /// <summary>A read lease that is valid now, or null.</summary>
-    ReadLease? TakeReadLease();
+    /// <summary>The leased prefixes of its configuration, or an empty text if leases cover the whole state.</summary>
+    string ReadLeaseScope => "";
+
+    /// <summary>A read lease for exactly this scope that is valid now, or null.</summary>
+    ReadLease? TakeReadLease(string scope = "");
 
     SimMember.Ticket Propose(byte[] payload, long timeout, Action<ProposalCompletion> completed);
 

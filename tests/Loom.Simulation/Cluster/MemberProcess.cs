@@ -8,6 +8,7 @@ using Loom.Raft.Sessions;
 using Loom.Simulation.Disk;
 using Loom.Simulation.Engine;
 using Loom.Simulation.Observers;
+using Loom.Store.Reads;
 
 namespace Loom.Simulation.Cluster;
 
@@ -93,6 +94,7 @@ internal sealed class MemberProcess
                 InflightMessages = cluster.Swarm.InflightMessages,
                 AppendBytes = cluster.Swarm.AppendBytes,
                 MayVote = member.MayVote,
+                LeaseScopeTest = EntryScope.TestOf(static text => new LeasedKeys(text)),
                 RoundTripTo = peer => WrongDetector.RoundTrip(member, peer, measures),
                 SnapshotPinNanoseconds = cluster.Swarm.PinFor,
                 // Some leaders name no counters.

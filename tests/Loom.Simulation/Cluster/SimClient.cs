@@ -116,7 +116,7 @@ internal sealed class SimClient
                 member.Propose(workload.Encode(operation), timeout, completion => Completed(operation, completion))
             );
         }
-        else if (member.TakeReadLease() is { } lease)
+        else if (TakeReadLease(member, operation) is { } lease)
         {
             ReadByLease(member, operation, timeout, lease);
         }
@@ -126,10 +126,32 @@ internal sealed class SimClient
         }
     }
 
+    /// <summary>As StoreReplica does it. Some reads ask for the whole state, as a barrier does, and the others for their keys.</summary>
+    private ReadLease? TakeReadLease(ISimReplica member, ClientOperation operation)
+    {
+        LeasedKeys leased = new(member.ReadLeaseScope);
+        if (leased.IsWholeState || random.Chance(0.2))
+        {
+            ReadLease? whole = member.TakeReadLease();
+            operation.IsNarrow = whole is not null && leased.IsWholeState && random.Chance(0.7);
+            return whole;
+        }
+
+        if (!new ReadScope(Workload.RangeOf(operation)).IsWithin(leased))
+        {
+            cluster.Coverage.ReadsOutsidePrefixes++;
+            return null;
+        }
+
+        ReadLease? lease = member.TakeReadLease(leased.Text);
+        operation.IsNarrow = lease is not null;
+        cluster.Coverage.ReadsInsidePrefixes += lease is null ? 0 : 1;
+        return lease;
+    }
+
     /// <summary>As StoreReplica does it. The reader's thread may pause for any time after it has checked the clock.</summary>
     private void ReadByLease(ISimReplica member, ClientOperation operation, long timeout, ReadLease lease)
     {
-        operation.IsNarrow = random.Chance(0.7);
         long index = (operation.IsNarrow ? new ReadScope(Workload.RangeOf(operation)) : default).IndexBy(lease);
         int life = member.Life;
         long pause = random.Chance(0.02) ? random.Tail(cluster.Swarm.ReadLeaseDuration) : Ns.Microsecond;

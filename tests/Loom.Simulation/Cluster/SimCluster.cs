@@ -59,7 +59,7 @@ internal sealed class SimCluster
         Checker.Datacenters = new DatacenterChecker(Initial);
         Leases = new LeaseTraffic(this, random.Split("leases"));
         Additions = new AdditionTraffic(this, random.Split("additions"));
-        ReadLeases = new ReadLeaseUse(this);
+        ReadLeases = new ReadLeaseUse(this, random.Split("leased prefixes"));
         ReadLeaseFaults = new ReadLeaseFaults(this);
         Nemesis = new Nemesis(this, random.Split("nemesis"));
         Changes = new MemberChanges(this, random.Split("changes"));

@@ -591,8 +591,10 @@ internal sealed class SimMember : IMemberView, ISimReplica
         };
     }
 
-    public ReadLease? TakeReadLease() =>
-        Process.Lease.Take() is { } lease && Process.Clock.Now < lease.Until ? lease : null;
+    public string ReadLeaseScope => Process.Core.Configuration.ReadLeaseScope;
+
+    public ReadLease? TakeReadLease(string scope = "") =>
+        Process.Lease.Take(scope) is { } lease && Process.Clock.Now < lease.Until ? lease : null;
 
     public Ticket Propose(byte[] payload, long timeout, Action<ProposalCompletion> completed)
     {

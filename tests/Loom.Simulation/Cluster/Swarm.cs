@@ -26,6 +26,9 @@ internal sealed record Swarm
     /// <summary>From this seed on, callers that change the members also change the goal (E13).</summary>
     public const ulong FirstWithGoalChanges = 2_100_000;
 
+    /// <summary>From this seed up to <see cref="FirstWithObservers"/>, read leases mostly cover only some keys (G9).</summary>
+    public const ulong FirstWithLeasedPrefixes = 2_500_000;
+
     /// <summary>From this seed on there are observers. Half of these seeds have read leases.</summary>
     public const ulong FirstWithObservers = 3_000_000;
 
@@ -201,7 +204,10 @@ internal sealed record Swarm
     /// <summary>How long a read lease lasts at first (G2); 0: this seed has none.</summary>
     public long ReadLeaseDuration { get; init; }
 
-    /// <summary>Mean time between changes of that setting.</summary>
+    /// <summary>Read leases begin with named prefixes, and each change of that setting draws other prefixes (G9).</summary>
+    public bool HasLeasedPrefixes { get; init; }
+
+    /// <summary>Mean time between changes of the setting for read leases.</summary>
     public long SwitchReadLeasesEvery { get; init; }
 
     /// <summary>Mean time between faults that aim at read leases.</summary>
@@ -221,6 +227,12 @@ internal sealed record Swarm
         if (seed < FirstWithReadLeases)
         {
             return swarm;
+        }
+
+        if (seed is >= FirstWithLeasedPrefixes and < FirstWithObservers)
+        {
+            swarm = leases.Chance(0.7) ? swarm.Calmer() : swarm;
+            return swarm.WithReadLeases(leases).WithLeasedPrefixes(seed, random.Split("prefixes"));
         }
 
         if (seed >= FirstWithWrongDetectors)
@@ -315,6 +327,23 @@ internal sealed record Swarm
             ReadLeaseFaultEvery = Rate(random, 0.7, 3, 10, ElectionTimeout),
             ClockSkew = 0.1,
         };
+
+    /// <summary>In half of these seeds writes share entries, and a third have observers.</summary>
+    private Swarm WithLeasedPrefixes(ulong seed, SimRandom random)
+    {
+        Swarm swarm = this with
+        {
+            HasLeasedPrefixes = true,
+            SwitchReadLeasesEvery = Rate(random, 0.7, 3, 15, ElectionTimeout),
+        };
+        if (seed % 2 == 0)
+        {
+            long wait = random.Between(1, 4) * ThinkTime;
+            swarm = swarm with { WritesWait = Math.Min(wait, Heartbeat), Clients = Clients + 4 };
+        }
+
+        return seed % 3 == 0 ? swarm with { Observers = ObserverDraw.Of(random, ElectionTimeout) } : swarm;
+    }
 
     private static Swarm DrawFaults(ulong seed, SimRandom random)
     {

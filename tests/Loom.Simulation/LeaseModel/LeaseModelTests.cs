@@ -33,7 +33,8 @@ internal sealed class LeaseModelTests
             | Progress.LeaseInLastLeaseTerm
             | Progress.CommitInLastTerm
             | (scenario.Requests > 0 ? Progress.HolderReads : Progress.None)
-            | (scenario.Writes > 0 ? Progress.CommitBesideLease : Progress.None);
+            | (scenario.Writes > 0 ? Progress.CommitBesideLease : Progress.None)
+            | (scenario.HasPrefixes ? Progress.CommitWithoutHolder : Progress.None);
         Assert.That(search.Progress & expected, Is.EqualTo(expected));
     }
 
@@ -47,6 +48,7 @@ internal sealed class LeaseModelTests
             Scenarios.Counters,
             Scenarios.Transfer,
             Scenarios.LostChange,
+            Scenarios.MoreKeys,
         ];
         Assert.That(Enum.GetValues<StepKind>().Except(scenarios.SelectMany(one => Search.Run(one).Steps)), Is.Empty);
     }
@@ -115,6 +117,14 @@ internal sealed class LeaseModelTests
             Rule.PromiseIsAtMostTheBound or Rule.PromiseCountsItsOwnDuration => Scenarios.ShortPromises,
 
             Rule.PromiseLastsLeadersDuration => Scenarios.LostChange,
+
+            Rule.ReadStaysInsidePrefixes or Rule.CountingStopsAtAwaitedEntry => Scenarios.Prefixes,
+
+            Rule.LeaseKeepsItsPrefixes or Rule.HolderHasConfiguration => Scenarios.FewerKeys,
+
+            Rule.ConfigurationWaitsForHolder => Scenarios.MoreKeys,
+
+            Rule.HolderHasEntryOfTerm => Scenarios.LostPrefixes,
 
             _ => throw new ArgumentException($"Name the scenario that needs {rule}.", nameof(rule)),
         };

@@ -110,6 +110,7 @@ internal static class LeaseSteps
                 Term = node.Term,
                 Process = s.Holder.Process,
                 Receipt = s.Holder.Received,
+                ReceivedBefore = model.HasPrefixes ? s.Holder.Received : (byte)0,
             };
         }
     }
@@ -130,8 +131,21 @@ internal static class LeaseSteps
             return;
         }
 
+        bool hasPrefixes = model.VotingOf(own.Log).HasPrefixes;
+        if (!renews && hasPrefixes && !KnowsPrefixes(model, own.Log, request))
+        {
+            return;
+        }
+
         byte first = model.Keeps(Rule.ReceivedBeginsAtLastIndex) ? (byte)own.Log.Length : own.Commit;
-        Lease lease = renews ? own.Lease : new Lease { Process = request.Process, Received = first };
+        Lease lease = renews
+            ? own.Lease
+            : new Lease
+            {
+                Process = request.Process,
+                Received = first,
+                HasPrefixes = hasPrefixes,
+            };
         lease.NewestRequest = Math.Max(lease.NewestRequest, (byte)number);
         int margin = model.Margin(Rule.GrantHasMargin);
 
@@ -148,6 +162,11 @@ internal static class LeaseSteps
             next.Requests[number].Grants |= usable > 0 ? 1u << ((8 * (usable - 1)) + lease.Received) : 0;
         }
     }
+
+    /// <summary>G9: the request shows that the holder's log has the leader's configuration, and none of a former leader.</summary>
+    private static bool KnowsPrefixes(Model model, Log log, Request request) =>
+        (request.ReceivedBefore >= log.ConfigurationIndex || !model.Keeps(Rule.HolderHasConfiguration))
+        && (log.TermAt(request.ReceivedBefore) == request.Term || !model.Keeps(Rule.HolderHasEntryOfTerm));
 
     private static void TakeGrants(Model model, ref State s)
     {

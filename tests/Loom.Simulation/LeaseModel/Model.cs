@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 namespace Loom.Simulation.LeaseModel;
 
 /// <summary>
-/// The rules G1 to G5 of protocol.md as a transition system, with the invariant. It shares no code with the product.
+/// The rules G1 to G5 and G9 of protocol.md as a transition system, with the invariant. It shares no code with the product.
 /// The steps stand in <see cref="RaftSteps"/>, <see cref="ElectionSteps"/>, <see cref="LeaseSteps"/> and
 /// <see cref="TimeSteps"/>.
 /// </summary>
@@ -18,6 +18,9 @@ internal sealed class Model(Scenario scenario, Rule dropped)
 
     /// <summary>The members that vote in any configuration, as bits. The logs of the others do not matter.</summary>
     public int Voters { get; } = scenario.Configurations.Aggregate(0, (all, one) => all | one.Voters);
+
+    /// <inheritdoc cref="Scenario.HasPrefixes"/>
+    public bool HasPrefixes { get; } = scenario.HasPrefixes;
 
     public int LongestDuration { get; } =
         scenario.Configurations.Max(one => one.Duration) + (dropped.HasFlag(Rule.PromiseIsAtMostTheBound) ? 1 : 0);
@@ -78,7 +81,7 @@ internal sealed class Model(Scenario scenario, Rule dropped)
                 Keeps(Rule.IndexCoversGrant) ? s.Holder.GrantIndex : 0,
                 Keeps(Rule.IndexCoversReceived) ? s.Holder.Received : 0
             );
-            if (Misses(ref s, s.Holder.Term, index))
+            if (Misses(ref s, s.Holder.Term, index) && !MissesOnlyOtherKeys(ref s, index))
             {
                 return $"{Step.Name(Holder)} reads by its lease with index {index}, {Missed(s.Committed)}";
             }
@@ -161,6 +164,24 @@ internal sealed class Model(Scenario scenario, Rule dropped)
     private static bool Misses(ref State s, int term, int index) =>
         !s.Of(term).Log.Prefix(index).StartsWith(s.Committed);
 
+    /// <summary>
+    /// G9: the holder reads only the prefixes of the newest configuration in its own log. It may miss writes outside of
+    /// them, and nothing else.
+    /// </summary>
+    private bool MissesOnlyOtherKeys(ref State s, int index)
+    {
+        bool isFresh =
+            Keeps(Rule.ReadStaysInsidePrefixes)
+            && VotingOf(s.Nodes[Holder].Log).HasPrefixes
+            && s.Committed.StartsWith(s.Of(s.Holder.Term).Log.Prefix(index));
+        for (int missed = index + 1; isFresh && missed <= s.Committed.Length; missed++)
+        {
+            isFresh = s.Committed.IsOutside(missed);
+        }
+
+        return isFresh;
+    }
+
     private static string Missed(Log committed) =>
         $"and misses the committed entry {committed.Length} of term {committed.LastTerm}.";
 
@@ -185,7 +206,16 @@ internal sealed class Model(Scenario scenario, Rule dropped)
         {
             if (!Has(led, request.Term))
             {
-                request = request.Grants == 0 ? default : request with { Age = 0, Receipt = 0, IsReleased = false };
+                request =
+                    request.Grants == 0
+                        ? default
+                        : request with
+                        {
+                            Age = 0,
+                            Receipt = 0,
+                            ReceivedBefore = 0,
+                            IsReleased = false,
+                        };
             }
         }
 

@@ -1,6 +1,6 @@
 namespace Loom.Simulation.LeaseModel;
 
-/// <summary>The log: appends, configurations and commits, with G3 and E9. An append is flushed when it arrives.</summary>
+/// <summary>The log: appends, configurations and commits, with G3, G9 and E9. An append is flushed when it arrives.</summary>
 internal static class RaftSteps
 {
     public static void Add(Model model, ref State s)
@@ -23,20 +23,28 @@ internal static class RaftSteps
         Count(model, ref s);
     }
 
-    public static void Append(ref State s, int leader, bool isConfiguration = false)
+    public static void Append(ref State s, int leader, bool isConfiguration = false, bool isOutside = false)
     {
         ref Node node = ref s.Nodes[leader];
         ref Leadership own = ref s.Of(node.Term);
-        own.Log = node.Log = node.Log.Append(node.Term, isConfiguration);
+        own.Log = node.Log = node.Log.Append(node.Term, isConfiguration, isOutside);
         own.Matches[leader] = (byte)node.Log.Length;
     }
 
     private static void Propose(Model model, ref State s, int leader)
     {
         (int term, Log log) = (s.Nodes[leader].Term, s.Nodes[leader].Log);
-        if (log.Length < model.Scenario.Writes)
+        if (log.Length < model.Scenario.Writes && term >= model.Scenario.FirstTermWithWrites)
         {
             Append(ref model.Next(ref s, new(StepKind.Write, leader, log.Length + 1)), leader);
+            if (model.HasPrefixes)
+            {
+                Append(
+                    ref model.Next(ref s, new(StepKind.WriteOutside, leader, log.Length + 1)),
+                    leader,
+                    isOutside: true
+                );
+            }
         }
 
         // E4: one change at a time, after an entry of this term. A leader does not take itself out.
@@ -72,10 +80,16 @@ internal static class RaftSteps
             {
                 ref State next = ref model.Next(ref s, new(StepKind.TakeAppend, member, last, term));
                 model.Follow(ref next, member, term);
-                if (Model.Has(model.Voters, member))
+
+                // The log of a holder that never votes matters only for the prefixes that it reads there.
+                if (Model.Has(model.Voters, member) || model.HasPrefixes)
                 {
                     ref Log own = ref next.Nodes[member].Log;
                     own = own.StartsWith(log.Prefix(last)) ? own : log.Prefix(last);
+                }
+
+                if (Model.Has(model.Voters, member))
+                {
                     next.Of(term).Matches[member] = Math.Max(next.Of(term).Matches[member], (byte)last);
                 }
 
@@ -103,7 +117,7 @@ internal static class RaftSteps
         int limit = model.VotingOf(own.Log).Reached(own.Matches);
         if (own.Lease.IsOut && model.Keeps(Rule.CommitWaitsForReceipt))
         {
-            limit = Math.Min(limit, own.Lease.Received);
+            limit = Math.Min(limit, Allowed(model, ref own));
         }
 
         for (int index = own.Commit + 1; index <= limit; index++)
@@ -121,14 +135,40 @@ internal static class RaftSteps
     {
         int term = s.Nodes[leader].Term;
         ref Leadership own = ref s.Of(term);
-        if (model.Scenario.HasCounters && !(own.Lease.IsOut && model.Keeps(Rule.NothingCountableBesideLease)))
+        int limit = model.Scenario.HasCounters ? CountableLimit(model, ref own) : 0;
+        for (int index = Math.Max(own.Countable, own.Commit) + 1; index <= limit; index++)
         {
-            for (int index = Math.Max(own.Countable, own.Commit) + 1; index <= own.Log.Length; index++)
-            {
-                model.Next(ref s, new(StepKind.MakeCountable, leader, index)).Of(term).Countable = (byte)index;
-            }
+            model.Next(ref s, new(StepKind.MakeCountable, leader, index)).Of(term).Countable = (byte)index;
         }
     }
+
+    private static int CountableLimit(Model model, ref Leadership own)
+    {
+        if (own.Lease.HasPrefixes)
+        {
+            return model.Keeps(Rule.CountingStopsAtAwaitedEntry) ? Allowed(model, ref own) : own.Log.Length;
+        }
+
+        return own.Lease.IsOut && model.Keeps(Rule.NothingCountableBesideLease) ? 0 : own.Log.Length;
+    }
+
+    /// <summary>The index up to which the lease that is out lets entries commit (G3, G9).</summary>
+    private static int Allowed(Model model, ref Leadership own)
+    {
+        bool hasPrefixes = model.Keeps(Rule.LeaseKeepsItsPrefixes)
+            ? own.Lease.HasPrefixes
+            : model.VotingOf(own.Log).HasPrefixes;
+        int allowed = own.Lease.Received;
+        while (hasPrefixes && allowed < own.Log.Length && Passes(model, own.Log, allowed + 1))
+        {
+            allowed++;
+        }
+
+        return allowed;
+    }
+
+    private static bool Passes(Model model, Log log, int index) =>
+        log.IsOutside(index) || (log.IsConfiguration(index) && !model.Keeps(Rule.ConfigurationWaitsForHolder));
 
     /// <summary>E9. The counter is any member, and it may count after the leader is gone.</summary>
     private static void Count(Model model, ref State s)

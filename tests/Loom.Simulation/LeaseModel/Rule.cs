@@ -1,6 +1,6 @@
 namespace Loom.Simulation.LeaseModel;
 
-/// <summary>The clauses of G1 to G5. A search may drop any of them.</summary>
+/// <summary>The clauses of G1 to G5, and of G9. A search may drop any of them.</summary>
 [Flags]
 internal enum Rule : long
 {
@@ -61,4 +61,12 @@ internal enum Rule : long
     OrderWaitsForLeases = 1L << 39,
     OrderEndsOwnLease = 1L << 40,
     NoGrantAfterOrder = 1L << 41,
+
+    // G9
+    ReadStaysInsidePrefixes = 1L << 44,
+    ConfigurationWaitsForHolder = 1L << 45,
+    LeaseKeepsItsPrefixes = 1L << 46,
+    HolderHasConfiguration = 1L << 47,
+    HolderHasEntryOfTerm = 1L << 48,
+    CountingStopsAtAwaitedEntry = 1L << 49,
 }

@@ -5,7 +5,8 @@ namespace Loom.Simulation.LeaseModel;
 /// <param name="Voters">The members that vote, as bits.</param>
 /// <param name="Duration">L, in ticks, at most 4. 0: there are no leases.</param>
 /// <param name="Outgoing">The old half of a joint configuration.</param>
-internal readonly record struct Voting(int Voters, int Duration, int Outgoing = 0)
+/// <param name="HasPrefixes">Leases cover only some of the keys (G9). Otherwise they cover all.</param>
+internal readonly record struct Voting(int Voters, int Duration, int Outgoing = 0, bool HasPrefixes = false)
 {
     public bool IsJoint => Outgoing != 0;
 
@@ -61,6 +62,9 @@ internal sealed record Scenario(string Name)
     /// <summary>A leader appends a write only at an index up to this one.</summary>
     public int Writes { get; init; }
 
+    /// <summary>The leaders of earlier terms append no write.</summary>
+    public int FirstTermWithWrites { get; init; } = 1;
+
     /// <summary>The members that may campaign without an order.</summary>
     public int Candidates { get; init; }
 
@@ -80,6 +84,9 @@ internal sealed record Scenario(string Name)
     public bool HasReleases { get; init; }
 
     public bool HasCounters { get; init; }
+
+    /// <summary>Some configuration has prefixes, so a leader may also append writes outside of them.</summary>
+    public bool HasPrefixes => Array.Exists(Configurations, static one => one.HasPrefixes);
 
     public override string ToString() => Name;
 }

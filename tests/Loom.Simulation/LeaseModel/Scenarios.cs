@@ -171,6 +171,45 @@ internal static class Scenarios
         Restarts = 1,
     };
 
+    public static readonly Scenario Prefixes = new("prefixes and counters")
+    {
+        Configurations = [new(Three, 1, HasPrefixes: true)],
+        Terms = 1,
+        Writes = 2,
+        HasCounters = true,
+    };
+
+    public static readonly Scenario FewerKeys = new("from all keys to prefixes")
+    {
+        Configurations = [new(Three, 1), new(Three, 1, HasPrefixes: true)],
+        Terms = 1,
+        Writes = 2,
+    };
+
+    public static readonly Scenario MoreKeys = new("from prefixes to all keys")
+    {
+        Configurations = [new(Three, 1, HasPrefixes: true), new(Three, 1)],
+        Terms = 1,
+        Writes = 1,
+    };
+
+    public static readonly Scenario LostPrefixes = new("a change of the prefixes, and a second leader")
+    {
+        Configurations = [new(Three, 1, HasPrefixes: true), new(Three, 1)],
+        LeaseTerms = (2, 2),
+        Candidates = B,
+        Writes = 2,
+        FirstTermWithWrites = 2,
+    };
+
+    public static readonly Scenario PrefixesAndRestart = FewerKeys with
+    {
+        Name = "from all keys to prefixes, with a restart of the holder",
+        Holder = B,
+        Restarting = B,
+        Restarts = 1,
+    };
+
     public static readonly Scenario[] Quick =
     [
         Elections,
@@ -186,9 +225,12 @@ internal static class Scenarios
         OffAndOn,
         LostChange,
         ShortPromises,
+        Prefixes,
+        FewerKeys,
+        MoreKeys,
     ];
 
-    public static readonly Scenario[] Slow = [ThreeTerms, NewDuration];
+    public static readonly Scenario[] Slow = [ThreeTerms, NewDuration, PrefixesAndRestart, LostPrefixes];
 
     public static readonly Scenario[] Full =
     [

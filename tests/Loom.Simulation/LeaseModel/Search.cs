@@ -16,6 +16,9 @@ internal enum Progress
     LeaseInLastConfiguration = 8,
     LeaseInLastLeaseTerm = 16,
     CommitInLastTerm = 32,
+
+    /// <summary>A write outside of the prefixes commits while the holder reads, and has not received that write.</summary>
+    CommitWithoutHolder = 64,
 }
 
 /// <summary>
@@ -94,6 +97,10 @@ internal sealed class Search
         Scenario scenario = model.Scenario;
         Note(Progress.HolderReads, s.Holder.Left > 0);
         Note(Progress.CommitBesideLease, s.Holder.Left > 0 && s.Committed.Length > s.Holder.GrantIndex);
+        Note(
+            Progress.CommitWithoutHolder,
+            s.Holder.Left > 0 && s.Committed.Length > Math.Max(s.Holder.GrantIndex, s.Holder.Received)
+        );
         Note(Progress.CommitInLastTerm, s.Committed.Length > 0 && s.Committed.LastTerm == scenario.Terms);
         for (int member = 0; member < State.MaxMembers; member++)
         {

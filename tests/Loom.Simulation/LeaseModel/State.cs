@@ -93,6 +93,9 @@ internal struct Lease
     public byte Received;
     public bool IsRecalled;
 
+    /// <summary>The configuration had prefixes when this lease was granted.</summary>
+    public bool HasPrefixes;
+
     public readonly bool IsOut => Left > 0;
 }
 
@@ -112,6 +115,9 @@ internal struct Request
 
     /// <summary>The highest receipt that was sent while this was the newest request.</summary>
     public byte Receipt;
+
+    /// <summary>What the holder had received when it asked. Only scenarios with prefixes keep it.</summary>
+    public byte ReceivedBefore;
     public bool IsReleased;
 }
 

@@ -3,6 +3,7 @@ namespace Loom.Simulation.LeaseModel;
 internal enum StepKind : byte
 {
     Write,
+    WriteOutside,
     Configure,
     TakeAppend,
     Commit,
@@ -53,6 +54,7 @@ internal readonly record struct Step(StepKind Kind, int Member = 0, int X = 0, i
         Kind switch
         {
             StepKind.Write => $"appends entry {X}, a write",
+            StepKind.WriteOutside => $"appends entry {X}, a write outside of the prefixes",
             StepKind.TakeAppend => $"receives the log of term {Y} up to entry {X}",
             StepKind.Commit => $"commits entry {X}",
             StepKind.MakeCountable => $"makes entry {X} countable",
@@ -81,5 +83,5 @@ internal readonly record struct Step(StepKind Kind, int Member = 0, int X = 0, i
     private static string Ticks(int count) => count == 1 ? "1 tick" : $"{count} ticks";
 
     private static string Describe(Voting voting) =>
-        $"the voters are {Names(voting.Voters)}{(voting.IsJoint ? $" jointly with {Names(voting.Outgoing)}" : "")}, and L is {voting.Duration}";
+        $"the voters are {Names(voting.Voters)}{(voting.IsJoint ? $" jointly with {Names(voting.Outgoing)}" : "")}, and L is {voting.Duration}{(voting.HasPrefixes ? ", for the prefixes only" : "")}";
 }

@@ -105,7 +105,7 @@ internal sealed class SimObserver : ISimReplica
         Cluster.Observers.Replace(this);
     }
 
-    public ReadLease? TakeReadLease()
+    public ReadLease? TakeReadLease(string scope = "")
     {
         hasReaders = true;
         return null;

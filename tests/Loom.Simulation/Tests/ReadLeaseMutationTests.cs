@@ -4,7 +4,7 @@ using NUnit.Framework;
 
 namespace Loom.Simulation.Tests;
 
-/// <summary>Five rules of read leases matter only in orders that seeds rarely draw. Their unit tests must fail without them.</summary>
+/// <summary>Some rules of read leases matter only in orders that seeds rarely draw. Their unit tests must fail without them.</summary>
 internal sealed class ReadLeaseMutationTests
 {
     [TearDown]
@@ -33,6 +33,26 @@ internal sealed class ReadLeaseMutationTests
         RequireCaught("G2-promise-counts-from-response", tests =>
             tests.A_promise_counts_from_the_round_and_not_from_its_late_response()
         );
+
+    [Test]
+    public void A_grant_to_a_member_without_the_configuration_is_caught() =>
+        RequireCaughtWithScope("G9-grant-before-configuration", tests =>
+            tests.A_member_that_lacks_the_configuration_gets_no_lease_for_the_scope_that_it_knows()
+        );
+
+    [Test]
+    public void A_leader_that_goes_by_its_newest_scope_is_caught() =>
+        RequireCaughtWithScope("G9-newest-scope-counts", tests =>
+            tests.A_lease_for_the_whole_state_stays_one_while_a_configuration_with_a_scope_is_under_way()
+        );
+
+    private static void RequireCaughtWithScope(string mutation, Action<LeaseScopeTests> test)
+    {
+        Mutations.Active = mutation;
+        LeaseScopeTests tests = new();
+        tests.Start();
+        Assert.Throws<AssertionException>(() => test(tests));
+    }
 
     private static void RequireCaught(string mutation, Action<ReadLeaseTests> test)
     {

@@ -132,6 +132,24 @@ internal sealed class SeedTests
     }
 
     [Test]
+    public void Seeds_with_leased_prefixes_commit_past_holders_and_serve_no_stale_read()
+    {
+        SeedReport[] reports = new SeedReport[TestRun.IsThorough ? 200 : 20];
+        Parallel.For(
+            0,
+            reports.Length,
+            new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount },
+            i => reports[i] = Simulation.Run(Swarm.FirstWithLeasedPrefixes + (ulong)i)
+        );
+
+        SeedReport? failed = reports.FirstOrDefault(r => r.Failure is not null);
+        Assert.That(failed, Is.Null, () => Program.Describe(failed!));
+        Assert.That(reports.Sum(r => r.Coverage.ReadsInsidePrefixes), Is.GreaterThan(reports.Length), "by a lease");
+        Assert.That(reports.Sum(r => r.Coverage.ReadsOutsidePrefixes), Is.GreaterThan(reports.Length), "outside");
+        Assert.That(reports.Sum(r => r.Coverage.StepsPastHolders), Is.GreaterThan(reports.Length), "past a holder");
+    }
+
+    [Test]
     public void Seeds_that_change_the_goal_lose_no_write()
     {
         SeedReport[] reports =

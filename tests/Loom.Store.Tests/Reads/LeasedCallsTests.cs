@@ -80,13 +80,48 @@ internal sealed class LeasedCallsTests
         Assert.That(barriers, Is.EqualTo(1));
     }
 
+    [Test]
+    public async Task With_prefixes_each_read_of_a_leased_map_is_local_and_each_other_read_asks_the_leader()
+    {
+        await people.ByAge.All().ToPageAsync(1);
+        await store.Cluster.ChangeSettingAsync("read-leases", "people/");
+        KeyRange inside = KeyRange.Prefix("people/");
+        RangeOperation[] both = [new(new RangeQuery(inside)), new(new RangeQuery(KeyRange.Single("n")))];
+        Dictionary<string, Func<Task>> reads = new()
+        {
+            ["get"] = async () => await people.Map.GetAsync(30),
+            ["many"] = async () => await people.Map.GetManyAsync([10, 20]),
+            ["records"] = async () => await people.Map.All().ToPageAsync(2),
+            ["index"] = async () => await people.ByAge.All().ToPageAsync(2),
+            ["range"] = async () => await store.RangeAsync(inside),
+            ["other key"] = async () => await store.GetAsync("n"),
+            ["wider range"] = async () => await store.RangeAsync(KeyRange.Prefix("people")),
+            ["both"] = async () => await store.TransactAsync(new Transaction([], both, [])),
+            ["etcd"] = async () => await store.RangeAsync(new RangeQuery(inside), ReadConsistency.WholeStore),
+            ["barrier"] = async () => await store.ReadBarrierAsync(),
+            ["leases"] = async () => await store.Leases.ListAsync(),
+        };
+
+        List<string> local = [];
+        foreach ((string name, Func<Task> read) in reads)
+        {
+            if (!await WaitsAsync(read, written: "other", prefixes: "people/"))
+            {
+                local.Add(name);
+            }
+        }
+
+        Assert.That(local, Is.EqualTo(["get", "many", "records", "index", "range"]));
+        Assert.That(await WaitsAsync(reads["index"], LastRecord, prefixes: "people/"));
+    }
+
     private async Task RequireAsync(Func<Task> read, string waitsFor, string notFor)
     {
         Assert.That(await WaitsAsync(read, waitsFor), $"it must wait for a write of {waitsFor}");
         Assert.That(await WaitsAsync(read, notFor), Is.False, $"it must not wait for a write of {notFor}");
     }
 
-    private async Task<bool> WaitsAsync(Func<Task> read, string written)
+    private async Task<bool> WaitsAsync(Func<Task> read, string written, string prefixes = "")
     {
         byte[] put = CommandWriter.Encode(new PutCommand(new PutOperation(Encoding.UTF8.GetBytes(written), default)));
         long applied = node.Proposals;
@@ -96,7 +131,10 @@ internal sealed class LeasedCallsTests
             applied + 1,
             applied,
             new PendingEntry(applied + 1, isCommand: true, put, null)
-        );
+        )
+        {
+            Scope = prefixes,
+        };
         node.Fault = _ => new RaftException(RaftErrorCode.NoQuorum, "no quorum");
         try
         {

@@ -42,6 +42,34 @@ public sealed class FirstSettingsTests
     }
 
     [Test]
+    public async Task With_prefixes_in_the_options_a_holder_sees_each_write_inside_and_outside_of_them()
+    {
+        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>
+            options.ReadLeasePrefixes = ["config/"]
+        );
+        for (int i = 0; i < 3; i++)
+        {
+            LoomStore reader = cluster[i];
+            await Wait.UntilAsync(
+                async () =>
+                {
+                    await reader.GetAsync("config/rate");
+                    return reader.Status.Raft.HoldsReadLease;
+                },
+                holds => holds
+            );
+
+            foreach (string key in (string[])["config/rate", "other"])
+            {
+                await cluster[(i + 1) % 3].PutAsync(key, i + 1);
+                Assert.That(await reader.GetAsync<int>(key), Is.EqualTo(i + 1));
+            }
+
+            Assert.That(reader.Cluster.Settings[0].Value, Is.EqualTo("1s,config/"));
+        }
+    }
+
+    [Test]
     public async Task The_cluster_takes_only_the_values_on_which_all_members_agree()
     {
         await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>

@@ -19,7 +19,7 @@ internal sealed class RestoredSettingsTests : BackupFolderTest
         await using LoomStore store = await LoomStore.OpenAsync(At("old"));
         await store.Cluster.ChangeSettingAsync("quota", "8GiB");
         await store.Cluster.ChangeSettingAsync("history", "24h");
-        await store.Cluster.ChangeSettingAsync("read-leases", "2s");
+        await store.Cluster.ChangeSettingAsync("read-leases", "2s,config/");
         await store.PutAsync("a", "1");
         await using Stream archive = await store.Maintenance.OpenBackupAsync();
         await LoomBackup.SaveAsync(archive, Backup);
@@ -29,12 +29,12 @@ internal sealed class RestoredSettingsTests : BackupFolderTest
     public async Task An_option_replaces_its_setting_with_a_warning_and_a_default_replaces_none()
     {
         LoomOptions options = At("new");
-        Assert.That(Text((await LoomBackup.RestoreAsync(Backup, options)).Settings), Is.EqualTo("2s 8GiB 24h"));
+        Assert.That(Text((await LoomBackup.RestoreAsync(Backup, options)).Settings), Is.EqualTo("2s,config/ 8GiB 24h"));
 
         RecordedLog warnings = new(LogLevel.Warning);
         (options.QuotaBytes, options.LoggerFactory) = (4L << 30, warnings);
         await using LoomStore restored = await LoomStore.OpenAsync(options);
-        Assert.That(Text(restored.Cluster.Settings), Is.EqualTo("2s 4GiB 24h"));
+        Assert.That(Text(restored.Cluster.Settings), Is.EqualTo("2s,config/ 4GiB 24h"));
         Assert.That(warnings.Lines, Has.Some.Contain("replace these settings of the backup: quota=8GiB."));
     }
 
@@ -44,7 +44,7 @@ internal sealed class RestoredSettingsTests : BackupFolderTest
         LoomRecoveryPlan plan = LoomRecoveryPlan.Of([LoomRecovery.Examine(At("old").DataDirectory)], [], "a test");
         await LoomRecovery.RecoverAsync(plan, Backup + ".recovered", At("new"));
         await using LoomStore recovered = await LoomStore.OpenAsync(At("new"));
-        Assert.That(Text(recovered.Cluster.Settings), Is.EqualTo("2s 8GiB 24h"));
+        Assert.That(Text(recovered.Cluster.Settings), Is.EqualTo("2s,config/ 8GiB 24h"));
     }
 
     [TestCase("a b", null, "two-datacenters")]

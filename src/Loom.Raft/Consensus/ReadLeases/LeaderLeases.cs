@@ -2,9 +2,9 @@ namespace Loom.Raft.Consensus.ReadLeases;
 
 /// <summary>
 /// The read leases that this leader has granted (G2 to G6), at most one for each member. A holder serves linearizable
-/// reads without the network. In return no entry commits before each holder has received it.
+/// reads without the network. In return no entry that may change such a read commits before each holder has received it.
 /// </summary>
-internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromises promises)
+internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromises promises, AwaitedEntries awaited)
 {
     private readonly List<GrantedLease> granted = [];
 
@@ -13,16 +13,12 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     /// <summary>A transfer of leadership is under way, or has sent its order in this term (G5).</summary>
     public bool AreSuspended { get; set; }
 
-    /// <summary>This leader may commit up to here (G3).</summary>
+    /// <summary>This leader may commit up to here (G3, G9).</summary>
     public long CommitLimit
     {
         get
         {
-            long limit = long.MaxValue;
-            foreach (GrantedLease lease in granted)
-            {
-                limit = Math.Min(limit, lease.Received);
-            }
+            long limit = awaited.LimitFor(ReceivedByAll);
 #if LOOM_MUTATIONS
             limit = Diagnostics.Mutations.On("G3-commit-without-receipt") ? long.MaxValue : limit;
 #endif
@@ -56,10 +52,44 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
 
     private bool MayGrant => AreOn && !AreSuspended;
 
+    /// <summary>What each holder has received. Without a holder it is long.MaxValue.</summary>
+    private long ReceivedByAll
+    {
+        get
+        {
+            long received = long.MaxValue;
+            foreach (GrantedLease lease in granted)
+            {
+                received = Math.Min(received, lease.Received);
+            }
+
+            return received;
+        }
+    }
+
+    /// <summary>Returns the index up to which this one lease lets the leader commit.</summary>
+    public long LimitOf(GrantedLease lease) => awaited.LimitFor(lease.Received);
+
+    /// <summary>
+    /// Whether a far member may commit up to this index by its own count (E9). It cannot see the receipts of the holders,
+    /// so it may do that only where no holder is awaited.
+    /// </summary>
+    public bool AllowCounting(long index)
+    {
+#if LOOM_MUTATIONS
+        if (awaited.HasScope && Diagnostics.Mutations.On("G9-counters-pass-awaited-entry"))
+        {
+            return true;
+        }
+#endif
+        return granted.Count == 0 || (awaited.HasScope && index <= CommitLimit);
+    }
+
     /// <summary>A new term. This leader was elected, so each lease of a former term has ended (G1).</summary>
     public void Begin()
     {
         granted.Clear();
+        awaited.End();
         AreSuspended = false;
         promises.Forget();
     }
@@ -75,13 +105,19 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         promises.Want();
         long until = UsableUntil;
         GrantedLease? lease = Find(m.From);
-        if (until <= state.Now || (lease is null ? !MayHold(member) : lease.IsRecalled || !IsOwn(lease, m)))
+        bool mayHave = lease is null ? MayHold(member) && KnowsScope(m) : !lease.IsRecalled && IsOwn(lease, m);
+        if (until <= state.Now || !mayHave)
         {
             return;
         }
 
         if (lease is null)
         {
+            if (granted.Count == 0)
+            {
+                awaited.Begin();
+            }
+
             // What this log holds may commit without the holder. So its reads wait for all of that.
             lease = new GrantedLease(m.From, m.Incarnation, state.Log.LastIndex);
             granted.Add(lease);
@@ -113,6 +149,8 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         {
             lease.Received = Math.Max(lease.Received, m.Index);
         }
+
+        ForgetReceived();
     }
 
     /// <summary>
@@ -123,6 +161,11 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     {
         promises.Forget();
 #if LOOM_MUTATIONS
+        if (granted.Count > 0 && Diagnostics.Mutations.On("G9-newest-scope-counts"))
+        {
+            awaited.Begin();
+        }
+
         if (Diagnostics.Mutations.On("G5-lease-outlives-configuration"))
         {
             return;
@@ -135,7 +178,16 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     public void RecallAll() => granted.ForEach(Recall);
 
     /// <summary>True: a lease has ended by time.</summary>
-    public bool Expire() => granted.Count > 0 && granted.RemoveAll(lease => state.Now >= lease.EndsAt) > 0;
+    public bool Expire()
+    {
+        if (granted.Count == 0 || granted.RemoveAll(lease => state.Now >= lease.EndsAt) == 0)
+        {
+            return false;
+        }
+
+        ForgetReceived();
+        return true;
+    }
 
     /// <summary>At each heartbeat: repeats the recalls, and recalls the lease of a slow holder (G6) or a doubted clock (G8).</summary>
     public void Check(Replicator replicator)
@@ -163,6 +215,31 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         member is { Replicating: true, IsMissing: false }
         && member.Next > state.Commit
         && member.LeaseBackoff.HasEnded(state.Now);
+
+    /// <summary>
+    /// A holder reads by the scope of the newest configuration in its own log, and that must not be wider than the one
+    /// for which this leader waits (G9). So its request must show that it has this leader's configuration. It must also
+    /// have an entry of this term, because otherwise its log may end with a configuration of a former leader.
+    /// </summary>
+    private bool KnowsScope(Message request) =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("G9-grant-before-configuration")
+        ||
+#endif
+        state.Quorum.Configuration.ReadLeaseScope.Length == 0
+        || request.Index >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
+
+    private void ForgetReceived()
+    {
+        if (granted.Count == 0)
+        {
+            awaited.End();
+        }
+        else
+        {
+            awaited.ForgetUpTo(ReceivedByAll);
+        }
+    }
 
     private static bool IsOwn(GrantedLease lease, Message m) => lease.Incarnation == m.Incarnation;
 

@@ -14,17 +14,20 @@ internal static class ReadLeaseLines
         }
 
         string duration = GoDuration.Write(TimeSpan.FromMilliseconds(survey.Newest.ReadLeaseMilliseconds));
+        string terms = survey.Newest.ReadLeasePrefixes is { Length: > 0 } prefixes
+            ? $"{duration}, for {prefixes}"
+            : duration;
         string[] holders = [.. survey.Rows.Where(row => Holds(row, survey)).Select(row => row.Member.Name)];
 
         // Only the leader knows the lease of a member that did not respond.
         bool knowsAll = survey.Leader is not null || survey.Rows.All(row => row.Own is not null);
         yield return (holders.Length, knowsAll) switch
         {
-            (0, true) => $"Read leases ({duration}) are on, and no member holds one.",
-            (0, false) => $"Read leases ({duration}) are on, and no member that responded holds one.",
-            (_, true) => $"Read leases ({duration}) are held by {string.Join(", ", holders)}.",
+            (0, true) => $"Read leases ({terms}) are on, and no member holds one.",
+            (0, false) => $"Read leases ({terms}) are on, and no member that responded holds one.",
+            (_, true) => $"Read leases ({terms}) are held by {string.Join(", ", holders)}.",
             _ =>
-                $"Read leases ({duration}) are held by {string.Join(", ", holders)}, and perhaps by members that did not respond.",
+                $"Read leases ({terms}) are held by {string.Join(", ", holders)}, and perhaps by members that did not respond.",
         };
 
         string[] shares =

@@ -1,0 +1,68 @@
+using System.Text;
+using Loom.Raft.Model;
+using Loom.Store.Model;
+
+namespace Loom.Store.Reads;
+
+/// <summary>
+/// The keys that read leases cover (G9). A prefix has all keys of a map or none of them, because
+/// <see cref="ReadLeaseText"/> refuses any other. So the index entries that apply derives from a record lie in the same
+/// prefix as that record, and the keys that a command names are enough to decide.
+/// </summary>
+/// <param name="text">The prefixes, separated by commas. An empty text stands for the whole state.</param>
+internal sealed class LeasedKeys(string text) : ILeaseScope
+{
+    private readonly KeyRange[] prefixes = Array.ConvertAll(ClusterSettings.Names(text), static prefix =>
+        KeyRange.Prefix(Encoding.UTF8.GetBytes(prefix))
+    );
+
+    public string Text => text;
+
+    public bool IsWholeState => text.Length == 0;
+
+    /// <summary>Whether one of the prefixes has each key of this range.</summary>
+    public bool Contain(KeyRange range)
+    {
+#if LOOM_MUTATIONS
+        if (Raft.Diagnostics.Mutations.On("G9-range-counts-by-its-start"))
+        {
+            range = KeyRange.Single(range.Start);
+        }
+
+        if (Raft.Diagnostics.Mutations.On("G9-read-outside-prefixes"))
+        {
+            return true;
+        }
+#endif
+        foreach (KeyRange prefix in prefixes)
+        {
+            if (prefix.Contains(range.Start.Span) && EndsWithin(range, prefix))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <inheritdoc/>
+    public bool MayBeChangedBy(ReadOnlyMemory<byte> write)
+    {
+        foreach (KeyRange written in WrittenKeys.Of(write))
+        {
+            foreach (KeyRange prefix in prefixes)
+            {
+                if (written.Overlaps(prefix))
+                {
+                    return true;
+                }
+            }
+        }
+
+        return IsWholeState;
+    }
+
+    /// <summary>The range of a prefix always has an end, because no text has the byte FF.</summary>
+    private static bool EndsWithin(KeyRange range, KeyRange prefix) =>
+        range.IsSingle || (!range.IsOpenEnded() && range.End.Span.SequenceCompareTo(prefix.End.Span) <= 0);
+}
