@@ -256,14 +256,37 @@ internal sealed class DataOperations(ResponseBudget responses)
     private static ReadConsistency ConsistencyOf(ReadRequest request) =>
         request.Freshness switch
         {
-            Freshness.Linearizable => ReadConsistency.Linearizable,
-            Freshness.WholeStore => ReadConsistency.WholeStore,
+            Freshness.Linearizable => LinearizableFor(request),
             Freshness.Local => ReadConsistency.Local,
             Freshness.Bounded
                 when request.MaxAgeMicroseconds is >= 0 and <= long.MaxValue / TimeSpan.TicksPerMicrosecond =>
                 ReadConsistency.Bounded(TimeSpan.FromMicroseconds(request.MaxAgeMicroseconds)),
             _ => throw Invalid("The read has no freshness that this server knows"),
         };
+
+    /// <summary>
+    /// A read by a lease compares each range of its scope with each write under way (G7). So a scope of very many ranges
+    /// counts as the whole store, which is always correct.
+    /// </summary>
+    private static ReadConsistency LinearizableFor(ReadRequest request)
+    {
+        const int MaxRanges = 16;
+        if (request.Scope.Count == 0)
+        {
+            return ReadConsistency.Linearizable;
+        }
+
+        if (request.Scope.Count > MaxRanges || request.Scope.Any(static span => span.Key.IsEmpty))
+        {
+            return ReadConsistency.WholeStore;
+        }
+
+        KeyRange[] ranges =
+        [
+            .. request.Scope.Select(static span => new KeyRange(span.Key.Memory, span.RangeEnd.Memory)),
+        ];
+        return ReadConsistency.Linearizable with { Scope = ranges };
+    }
 
     private static LoomException Invalid(string why) =>
         new(LoomErrorCode.InvalidRequest, $"{why}. Nothing was applied.");

@@ -123,11 +123,21 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
         request.MaxAgeMicroseconds = (consistency.MaxAge?.Ticks ?? 0) / TimeSpan.TicksPerMicrosecond;
         request.Freshness = consistency switch
         {
-            { IsLinearizable: true, Scope: null } => Freshness.Linearizable,
-            { IsLinearizable: true } => Freshness.WholeStore,
+            { IsLinearizable: true } => Freshness.Linearizable,
             { MaxAge: null } => Freshness.Local,
             _ => Freshness.Bounded,
         };
+        foreach (KeyRange range in consistency.Scope ?? [])
+        {
+            request.Scope.Add(
+                new KeySpan
+                {
+                    Key = ByteString.CopyFrom(range.Start.Span),
+                    RangeEnd = ByteString.CopyFrom(range.End.Span),
+                }
+            );
+        }
+
         ReadResponse response = await core
             .Runner.RunAsync(call, credentials, request, static (server, sent, options) =>
                 server.Data.ReadAsync(sent, options)

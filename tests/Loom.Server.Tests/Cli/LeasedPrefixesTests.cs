@@ -11,7 +11,7 @@ namespace Loom.Server.Tests.Cli;
 /// </summary>
 [TestFixture]
 [Category(Tier.Slow)]
-internal sealed class LeasedPrefixesTests
+internal sealed partial class LeasedPrefixesTests
 {
     private const int South = 2;
 
@@ -46,6 +46,9 @@ internal sealed class LeasedPrefixesTests
         await RequireLeaderAsync("config/rate");
     }
 
+    [GeneratedRegex(@"linearizable_reads_total\{path=""lease\w*""\} (\d+)")]
+    private static partial Regex LeaseCounters();
+
     private Task<CommandRun> LoomAsync(string line, int member = 0) =>
         CommandRun.OfAsync(["--endpoints", cluster.Endpoint(member), .. line.Split(' ')]);
 
@@ -78,8 +81,8 @@ internal sealed class LeasedPrefixesTests
     {
         using HttpClient http = new();
         string metrics = await http.GetStringAsync(new Uri($"{cluster.ClientUrl(South)}/metrics"));
-        return Regex
-            .Matches(metrics, @"linearizable_reads_total\{path=""lease\w*""\} (\d+)")
+        return LeaseCounters()
+            .Matches(metrics)
             .Sum(match => long.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture));
     }
 }
