@@ -60,7 +60,7 @@ internal sealed class SimCluster
         Leases = new LeaseTraffic(this, random.Split("leases"));
         Additions = new AdditionTraffic(this, random.Split("additions"));
         Groups = new GroupTraffic(this, random.Split("groups"));
-        ReadLeases = new ReadLeaseUse(this);
+        ReadLeases = new ReadLeaseUse(this, random.Split("leased prefixes"));
         ReadLeaseFaults = new ReadLeaseFaults(this);
         Nemesis = new Nemesis(this, random.Split("nemesis"));
         Changes = new MemberChanges(this, random.Split("changes"));
