@@ -105,6 +105,64 @@ internal sealed class BurstTests
     }
 
     [Test]
+    public async Task The_newest_twenty_and_fifty_records_of_one_value_take_two_requests_each()
+    {
+        TestServer server = SharedCluster.Follower;
+        await using LoomClient client = server.Connect();
+        LoomMap<int, int> map = client.Map<int, int>(name + "/lists");
+        LoomIndex<int, int, int> byFifty = map.AddIndex("fifty", value => value / 50);
+        await map.LoadAsync(Enumerable.Range(0, 150), value => value);
+
+        int before = server.Calls;
+        LoomPage<int, int> newest = await byFifty.All().Descending().ToPageAsync(20);
+        Assert.That(newest.Items.Select(record => record.Key), Is.EqualTo(Enumerable.Range(130, 20).Reverse()));
+        Assert.That(server.Calls - before, Is.EqualTo(2));
+
+        before = server.Calls;
+        Assert.That(await byFifty.EqualTo(1).ToListAsync(), Has.Count.EqualTo(50));
+        Assert.That(server.Calls - before, Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_transfer_takes_one_request_for_each_record_that_it_reads_and_one_for_its_commit()
+    {
+        TestServer server = SharedCluster.Follower;
+        await using LoomClient client = server.Connect();
+        LoomMap<int, int> map = client.Map<int, int>(name + "/accounts");
+        map.AddIndex("balance", balance => balance);
+        await map.LoadAsync([0, 1, 2], balance => balance);
+
+        int before = server.Calls;
+        await client.CommitAsync(async t =>
+        {
+            for (int id = 0; id < 3; id++)
+            {
+                t.Put(map, id, await t.GetAsync(map, id) + 10);
+            }
+        });
+
+        Assert.That(server.Calls - before, Is.EqualTo(4));
+        Assert.That(await map.GetAsync(2), Is.EqualTo(12));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_load_takes_at_most_two_requests_for_a_thousand_records()
+    {
+        TestServer server = SharedCluster.Follower;
+        await using LoomClient client = server.Connect();
+        LoomMap<int, int> map = client.Map<int, int>(name + "/loaded");
+        map.AddIndex("value", value => value);
+        await map.PutAsync(0, 0);
+
+        int before = server.Calls;
+        await map.LoadAsync(Enumerable.Range(0, 3000), value => value);
+
+        Assert.That(server.Calls - before, Is.AtMost(6));
+        Assert.That(await map.All().CountAsync(), Is.EqualTo(3000));
+    }
+
+    [Test]
     public async Task A_put_after_a_read_keeps_unknown_members_without_another_request()
     {
         TestServer server = SharedCluster.Follower;

@@ -54,12 +54,14 @@ internal sealed class FailoverTests
             .AsTask();
         using CancellationTokenSource stop = new();
         Task<long> counted = CountAsync(client, stop.Token);
+        Task batched = CountInBatchesAsync(client, stop.Token);
         await Wait.UntilAsync(async () => await client.GetAsync<long>("n") > 1);
 
         await faults(cluster, client);
 
         await stop.CancelAsync();
         long count = await counted;
+        await batched;
         await client.DeleteAsync("n");
         List<WatchEvent> events = await watched.WaitAsync(Wait.Timeout);
         Assert.That(
@@ -84,6 +86,20 @@ internal sealed class FailoverTests
             }
 
             await Task.Delay(10, CancellationToken.None);
+        }
+    }
+
+    /// <summary>Puts eight keys at once, so that the calls share requests. A put that applied twice shows in a version.</summary>
+    private static async Task CountInBatchesAsync(LoomClient client, CancellationToken stop)
+    {
+        string[] keys = [.. Enumerable.Range(0, 8).Select(number => $"batched/{number}")];
+        for (long round = 1; !stop.IsCancellationRequested; round++)
+        {
+            await Task.WhenAll(keys.Select(key => client.PutAsync(key, "1", CancellationToken.None)));
+            KeyValue?[] pairs = await Task.WhenAll(
+                keys.Select(key => client.GetAsync(key, ReadConsistency.Local, CancellationToken.None).AsTask())
+            );
+            Assert.That(pairs.Select(pair => pair?.Version), Is.All.EqualTo(round));
         }
     }
 

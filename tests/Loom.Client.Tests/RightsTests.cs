@@ -128,6 +128,29 @@ internal sealed class RightsTests
     }
 
     [Test]
+    public async Task Calls_share_a_request_only_with_calls_of_the_same_token()
+    {
+        ILoomStore ann = root.As(LoomIdentity.FromToken((await root.Auth.AuthenticateAsync("ann", "pw")).Text));
+        await root.PutAsync("ann/batch", "1");
+        int before = server.Calls;
+
+        (Task[] allowed, Task[] forbidden) = Together<(Task[], Task[])>(root, () =>
+            (
+                [root.GetAsync("secret").AsTask(), ann.PutAsync("ann/batch", "2"), root.PutAsync("other", "1")],
+                [ann.GetAsync("secret").AsTask(), ann.PutAsync("secret", "x")]
+            )
+        );
+
+        await Task.WhenAll(allowed);
+        foreach (Task call in forbidden)
+        {
+            await RefusedAsync(LoomErrorCode.PermissionDenied, () => call);
+        }
+
+        Assert.That(server.Calls - before, Is.EqualTo(2));
+    }
+
+    [Test]
     public async Task A_user_that_loses_its_role_gets_neither_a_kept_result_nor_further_events()
     {
         await AddUserAsync("bob");
@@ -160,6 +183,11 @@ internal sealed class RightsTests
 
         await cay.PutAsync("ann/cay", "2");
         Assert.That((await cay.GetAsync("ann/cay"))!.Version, Is.EqualTo(2));
+
+        await root.Auth.ChangePasswordAsync("cay", "pw");
+
+        await Task.WhenAll(Together<Task[]>(cay, () => [cay.PutAsync("ann/cay", "3"), cay.PutAsync("ann/cay", "4")]));
+        Assert.That((await cay.GetAsync("ann/cay"))!.Version, Is.EqualTo(4));
     }
 
     private static Func<Task>[] CallsOn(ILoomStore store) =>

@@ -9,7 +9,11 @@ using Wire = Loom.Client.Protos.Etcd;
 namespace Loom.AspNetCore.Clients;
 
 /// <summary>The reads and writes of Loom.Client. As in <see cref="KvService"/>, the store bounds their time.</summary>
-internal sealed class DataOperations(ResponseBudget responses)
+/// <param name="responses">
+/// Where a larger response waits for memory. If it is null, the call throws <see cref="ResponseTooLargeException"/> instead.
+/// </param>
+/// <param name="smallBytes">The size up to which a response needs nothing of that budget.</param>
+internal sealed class DataOperations(ResponseBudget? responses, long smallBytes = ResponseBudget.SmallBytes)
 {
     private static readonly long MostSeconds = (long)TimeSpan.MaxValue.TotalSeconds;
 
@@ -195,9 +199,9 @@ internal sealed class DataOperations(ResponseBudget responses)
     {
         try
         {
-            return await RunAsync(ResponseBudget.SmallBytes);
+            return await RunAsync(smallBytes);
         }
-        catch (ResponseTooLargeException large)
+        catch (ResponseTooLargeException large) when (responses is not null)
         {
             // A write was not proposed.
             return await (

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
@@ -21,6 +22,8 @@ internal sealed class DataService(
     NodeAddresses addresses,
     OpenStreams streams,
     HealthProbe health,
+    HeaderSource headers,
+    CallMetrics metrics,
     TimeSpan electionTimeout
 ) : Data.DataBase
 {
@@ -87,6 +90,17 @@ internal sealed class DataService(
     public override Task<WriteResponse> Write(WriteRequest request, ServerCallContext context) =>
         operations.WriteAsync(callers.For(context), request, context);
 
+    public override Task Batch(
+        BatchRequest request,
+        IServerStreamWriter<BatchResponse> responseStream,
+        ServerCallContext context
+    )
+    {
+        StoreHistory history = HistoryOf(context);
+        DataBatch batch = new(callers.For(context), context, responses, metrics);
+        return batch.RunAsync(request, responseStream, () => headers.Positions.After(history));
+    }
+
     public override async Task<Wire.LeaseKeepAliveResponse> Renew(
         Wire.LeaseKeepAliveRequest request,
         ServerCallContext context
@@ -111,12 +125,16 @@ internal sealed class DataService(
         streams.RunAsync(context, async ending =>
             await DataWatch.RunAsync(
                 await callers.RequireUserAsync(context),
-                context.GetHttpContext().Features.Get<StoreHistory>() ?? store.History,
+                HistoryOf(context),
                 request,
                 responseStream,
                 ending.Token
             )
         );
+
+    /// <summary>The history in which a streaming call has begun.</summary>
+    private StoreHistory HistoryOf(ServerCallContext context) =>
+        context.GetHttpContext().Features.Get<StoreHistory>() ?? store.History;
 
     /// <summary>Tells the client how this cluster is related to its own (H2).</summary>
     private static void Relate(HelloResponse hello, Ancestry own, Ancestry? theirs)

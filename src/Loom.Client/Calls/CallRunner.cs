@@ -1,4 +1,3 @@
-using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Connections;
@@ -29,6 +28,8 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     /// <summary>The <see cref="ClientCall.MayRetry"/> of later calls. A short command reports a lost quorum at once.</summary>
     public bool MayRetry { get; set; } = true;
 
+    public CallBatcher Batcher { get; } = new();
+
     public ClientCall Begin(
         CallKind kind,
         CancellationToken token,
@@ -47,19 +48,38 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     {
         for (int failures = 0, logins = 0; ; failures++)
         {
-            (ServerConnection server, Metadata headers) = await PrepareAsync(call, caller).ConfigureAwait(false);
+            (ServerConnection server, Metadata login) = await ChooseAsync(call, caller).ConfigureAwait(false);
             LoomException error;
-            Task<TResponse>? response = null;
+            Task? response = null;
             try
             {
-                using ServerConnection.Waiter waiter = server.Wait(
-                    request?.CalculateSize() ?? 0,
-                    mustFinish: call.Kind == CallKind.PlainWrite
-                );
-                using AsyncUnaryCall<TResponse> attempt = rpc(server, request, new(headers, DeadlineOf(call)));
+                int size = request?.CalculateSize() ?? 0;
+                using ServerConnection.Waiter waiter = server.Wait(size, mustFinish: call.Kind == CallKind.PlainWrite);
+
+                // A repeat goes alone, so that a call which breaks its batch cannot break the next one too. A command
+                // sends a deadline, which would hold for the whole batch.
+                bool mayShare = failures == 0 && !settings.IsForCommand;
+                using BatchedCall? batched = mayShare
+                    ? Batcher.TryAdd(server, call.History, login, request, size)
+                    : null;
+                if (batched is not null)
+                {
+                    response = batched.Response;
+                    if (await batched.Response.WaitAsync(call.Left, call.Token).ConfigureAwait(false) is { } shared)
+                    {
+                        ThrowIfHistoryEnded(call);
+                        return (TResponse)shared;
+                    }
+
+                    response = null;
+                }
+
+                CallOptions options = new(CallHeaders.Of(login, call.History, server), DeadlineOf(call));
+                using AsyncUnaryCall<TResponse> attempt = rpc(server, request, options);
                 response = attempt.ResponseAsync;
-                TResponse result = await response.WaitAsync(call.Left, call.Token).ConfigureAwait(false);
-                Reach(call, attempt.GetTrailers());
+                TResponse result = await attempt.ResponseAsync.WaitAsync(call.Left, call.Token).ConfigureAwait(false);
+                call.History.Reach(attempt.GetTrailers().GetValue(CallMetadata.Position));
+                ThrowIfHistoryEnded(call);
                 return result;
             }
             catch (Exception exception) when (exception is TimeoutException or OperationCanceledException)
@@ -87,7 +107,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
                 throw call.Fail(error);
             }
 
-            if (!caller.Renew(headers, error.Code) || ++logins > MaxLogins)
+            if (!caller.Renew(login, error.Code) || ++logins > MaxLogins)
             {
                 await RecoverAsync(call, server, error, failures).ConfigureAwait(false);
             }
@@ -100,33 +120,8 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         Credentials caller
     )
     {
-        while (true)
-        {
-            // Before the look at the history, so that it is no server of a later one.
-            (Task changed, ServerConnection? server) = (servers.Changed, servers.Server);
-            call.ThrowIfOver();
-            if (servers.IsClosed)
-            {
-                throw call.Fail(new LoomException(LoomErrorCode.Stopped, "The client is closed. Make a new one."));
-            }
-
-            if (server is not null)
-            {
-                Metadata login = caller.Headers ?? await caller.LogInAsync(this, call).ConfigureAwait(false);
-                return (server, HeadersOf(login, call.History, server));
-            }
-
-            if (servers.Failure is { } failure)
-            {
-                call.Cause =
-                    failure is { IsTransient: true, Code: not LoomErrorCode.ClusterMismatch } && call.MayRetry
-                        ? failure
-                        : throw call.Fail(new(failure.Code, failure.Text));
-            }
-
-            servers.Start();
-            await call.WaitAsync(changed).ConfigureAwait(false);
-        }
+        (ServerConnection server, Metadata login) = await ChooseAsync(call, caller).ConfigureAwait(false);
+        return (server, CallHeaders.Of(login, call.History, server));
     }
 
     /// <summary>Returns when the next attempt may begin: at once if the client has another server by now.</summary>
@@ -138,7 +133,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
             && refusal.Trailers.GetValue(CallMetadata.Position) is { } position
         )
         {
-            servers.Leave(call.History, ClusterOf(call.History, server), position, error.Text);
+            servers.Leave(call.History, CallHeaders.ClusterOf(call.History, server), position, error.Text);
             throw call.HistoryEnded();
         }
 
@@ -179,6 +174,38 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         }
     }
 
+    /// <summary>Waits until the client has a server, and the caller has logged in.</summary>
+    private async ValueTask<(ServerConnection Server, Metadata Login)> ChooseAsync(ClientCall call, Credentials caller)
+    {
+        while (true)
+        {
+            // Before the look at the history, so that it is no server of a later one.
+            (Task changed, ServerConnection? server) = (servers.Changed, servers.Server);
+            call.ThrowIfOver();
+            if (servers.IsClosed)
+            {
+                throw call.Fail(new LoomException(LoomErrorCode.Stopped, "The client is closed. Make a new one."));
+            }
+
+            if (server is not null)
+            {
+                Metadata login = caller.Headers ?? await caller.LogInAsync(this, call).ConfigureAwait(false);
+                return (server, login);
+            }
+
+            if (servers.Failure is { } failure)
+            {
+                call.Cause =
+                    failure is { IsTransient: true, Code: not LoomErrorCode.ClusterMismatch } && call.MayRetry
+                        ? failure
+                        : throw call.Fail(new(failure.Code, failure.Text));
+            }
+
+            servers.Start();
+            await call.WaitAsync(changed).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>
     /// The client keeps the time itself, because a deadline costs the server a timer for each call. Only a command sends
     /// one: it may call a member before the cluster has formed, and that member then refuses while the command listens.
@@ -186,29 +213,9 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     private DateTime? DeadlineOf(ClientCall call) =>
         settings.IsForCommand ? DateTime.UtcNow + call.Left + DeadlineMargin : null;
 
-    private static ulong ClusterOf(ClientHistory history, ServerConnection server) =>
-        history.Cluster != 0 ? history.Cluster : server.Hello.ClusterId;
-
-    private static Metadata HeadersOf(Metadata login, ClientHistory history, ServerConnection server)
-    {
-        Metadata headers = [.. login];
-        if (ClusterOf(history, server) is not 0 and var cluster)
-        {
-            headers.Add(CallMetadata.Cluster, cluster.ToString("x", CultureInfo.InvariantCulture));
-        }
-
-        if (history.Position is { } position)
-        {
-            headers.Add(CallMetadata.Position, position);
-        }
-
-        return headers;
-    }
-
     /// <summary>A response of a history that the client has left must not pass for one of the next.</summary>
-    private static void Reach(ClientCall call, Metadata trailers)
+    private static void ThrowIfHistoryEnded(ClientCall call)
     {
-        call.History.Reach(trailers.GetValue(CallMetadata.Position));
         if (call.History.HasEnded)
         {
             call.Doubt();

@@ -103,6 +103,9 @@ internal sealed class ServerConnection : IDisposable
 
     public ServerHealth Health => health;
 
+    /// <summary>How many calls wait for a response of this server, without watches.</summary>
+    public int CallsUnderWay => Volatile.Read(ref calls);
+
     /// <summary>Fires when the client has left this server. Streams then move to the next one.</summary>
     public CancellationToken Left => left.Token;
 

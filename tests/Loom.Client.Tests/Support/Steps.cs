@@ -1,4 +1,6 @@
 using System.Text;
+using Loom.Client.Calls;
+using Loom.Client.Connections;
 using Loom.TestSupport;
 using NUnit.Framework.Constraints;
 
@@ -29,6 +31,29 @@ internal static class Steps
 
     public static IAsyncEnumerable<WatchEvent> Events(IAsyncEnumerable<WatchBatch> watch) =>
         watch.SelectMany(batch => batch.Events);
+
+    /// <summary>
+    /// Starts calls as if the thread pool were busy until the last of them, so that they share as few requests as they can.
+    /// The client must have written before, because it needs its server, its login and its session.
+    /// </summary>
+    public static T Together<T>(LoomClient client, Func<T> start)
+    {
+        CallBatcher batcher = client.Calls.Core.Runner.Batcher;
+        Action<Action> usual = batcher.Schedule;
+        List<Action> sends = [];
+        batcher.Schedule = sends.Add;
+        try
+        {
+            // Without another call under way, the first call would go alone.
+            using ServerConnection.Waiter other = client.Calls.Core.Servers.Server!.Wait(requestBytes: 0);
+            return start();
+        }
+        finally
+        {
+            batcher.Schedule = usual;
+            sends.ForEach(usual);
+        }
+    }
 
     /// <summary>The datacenter of the server that the client calls now.</summary>
     public static async Task<string> DatacenterOfServerAsync(LoomClient client)

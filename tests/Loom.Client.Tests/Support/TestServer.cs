@@ -24,13 +24,13 @@ internal sealed class TestServer : IAsyncDisposable
         member.App.MapLoom();
     }
 
-    /// <summary>If set, each write is applied, then this runs, and then the response is dropped. A repeat gets its response.</summary>
+    /// <summary>If set, each write or batch is applied, then this runs, and then the response is dropped. A repeat gets its response.</summary>
     public Func<Task>? BeforeLoss { get; set; }
 
     /// <summary>Reads and writes wait for this before they are served.</summary>
     public Task Gate { get; set; } = Task.CompletedTask;
 
-    /// <summary>The calls of clients so far, without their pings.</summary>
+    /// <summary>The requests of clients so far, without their pings.</summary>
     public int Calls => Volatile.Read(ref calls);
 
     public ILoomReplica Store => member.Store;
@@ -74,7 +74,7 @@ internal sealed class TestServer : IAsyncDisposable
 
         if (
             BeforeLoss is not { } beforeLoss
-            || context.Request.Path != "/loom.v1.Data/Write"
+            || context.Request.Path.Value is not ("/loom.v1.Data/Write" or "/loom.v1.Data/Batch")
             || !await IsFirstAsync(context.Request)
         )
         {

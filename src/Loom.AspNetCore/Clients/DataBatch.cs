@@ -1,0 +1,156 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Threading.Channels;
+using Grpc.Core;
+using Loom.AspNetCore.Counting;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Protos;
+using Loom.Client.Translation;
+using Loom.Store.Model;
+
+namespace Loom.AspNetCore.Clients;
+
+/// <summary>
+/// Serves one batch of Loom.Client (P8). Each call runs as if it had come alone, and its result is sent when it is ready.
+/// So a call that waits, for a revision or for a quorum, holds up no other.
+/// </summary>
+/// <param name="caller">The view of the store with the caller's rights.</param>
+/// <param name="context">The request.</param>
+/// <param name="responses">Has the memory for results that wait for the client.</param>
+/// <param name="metrics">Counts each call as one of Read or Write.</param>
+internal sealed class DataBatch(
+    ILoomReplica caller,
+    ServerCallContext context,
+    ResponseBudget responses,
+    CallMetrics metrics
+)
+{
+    // No call waits for the budget, because it might wait for memory that its own batch holds.
+    private static readonly DataOperations Reads = new(responses: null);
+
+    // The result of a write cannot be dropped. So the writes of a batch together return no more than one small response.
+    private static readonly DataOperations Writes = new(
+        responses: null,
+        ResponseBudget.SmallBytes / BatchFormat.MaxCalls
+    );
+
+    private static readonly WriteOptions WithTrailers = new(WriteFlags.BufferHint);
+
+    private readonly Channel<BatchResult> ready = Channel.CreateBounded<BatchResult>(BatchFormat.MaxCalls);
+    private readonly Lock gate = new();
+    private long roomBytes = ResponseBudget.SmallBytes;
+
+    /// <param name="request">The calls.</param>
+    /// <param name="stream">Gets their results.</param>
+    /// <param name="position">Returns the position that covers all results so far, or null if there is none to tell.</param>
+    public async Task RunAsync(BatchRequest request, IServerStreamWriter<BatchResponse> stream, Func<string?> position)
+    {
+        Check(request);
+        Task[] calls = [.. request.Calls.Select(ServeAsync)];
+        try
+        {
+            for (int left = calls.Length; left > 0; )
+            {
+                BatchResponse response = await TakeReadyAsync();
+                response.Position = position() ?? "";
+                left -= response.Results.Count;
+                stream.WriteOptions = left == 0 ? WithTrailers : null;
+                await stream.WriteAsync(response);
+            }
+        }
+        finally
+        {
+            // The calls use the request's context, which the server gives to another request afterwards.
+            await Task.WhenAll(calls);
+        }
+    }
+
+    private static void Check(BatchRequest request)
+    {
+        if (
+            request.Calls.Count > BatchFormat.MaxCalls
+            || !request.Calls.All(static call => call is { Read: not null } or { Write.Session: not 0 })
+        )
+        {
+            throw new LoomException(
+                LoomErrorCode.InvalidRequest,
+                $"A batch may have {BatchFormat.MaxCalls} calls, each a read or a write in a session. Nothing was applied. Send the calls alone."
+            );
+        }
+    }
+
+    private async ValueTask<BatchResponse> TakeReadyAsync()
+    {
+        BatchResponse response = new() { Results = { await ready.Reader.ReadAsync() } };
+        while (ready.Reader.TryRead(out BatchResult? result))
+        {
+            response.Results.Add(result);
+        }
+
+        return response;
+    }
+
+    [SuppressMessage("Design", "CA1031", Justification = "The error ends the batch.")]
+    private async Task ServeAsync(BatchItem call, int index)
+    {
+        string method = call.Read is null ? "/loom.v1.Data/Write" : "/loom.v1.Data/Read";
+        CallMetrics.Counted counted = metrics.Begin(method, CallMetrics.Unary);
+        metrics.Received(call);
+        BatchResult result = new() { Index = index };
+        try
+        {
+            if (call.Read is null)
+            {
+                result.Write = await Writes.WriteAsync(caller, call.Write, context);
+            }
+            else
+            {
+                ReadResponse read = await Reads.ReadAsync(caller, call.Read, context);
+                result.Read = TryHold(read.CalculateSize()) ? read : null;
+            }
+        }
+        catch (ResponseTooLargeException)
+        {
+            // A write was not proposed. The empty result tells the client to send the call alone.
+        }
+        catch (LoomException refusal)
+        {
+            result.Failure = BatchFormat.ToFailure(EtcdError.From(refusal));
+        }
+        catch (RpcException refusal)
+        {
+            result.Failure = BatchFormat.ToFailure(refusal);
+        }
+        catch (Exception exception)
+        {
+            // The batch ends with an unknown outcome for all calls that have no result yet.
+            counted.End(exception);
+            ready.Writer.TryComplete(exception);
+            return;
+        }
+
+        metrics.Sent(result);
+        counted.End((StatusCode)(result.Failure?.Status ?? 0));
+        ready.Writer.TryWrite(result);
+    }
+
+    /// <summary>Takes memory for the result of a read until the batch has ended. Returns false if the budget has none now.</summary>
+    private bool TryHold(int bytes)
+    {
+        lock (gate)
+        {
+            while (roomBytes < bytes)
+            {
+                if (!responses.TryHold(context.GetHttpContext().Response, ResponseBudget.PageBytes))
+                {
+                    return false;
+                }
+
+                roomBytes += ResponseBudget.PageBytes;
+            }
+
+            roomBytes -= bytes;
+            return true;
+        }
+    }
+}

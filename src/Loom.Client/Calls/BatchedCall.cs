@@ -1,0 +1,49 @@
+using Google.Protobuf;
+using Loom.Client.Protos;
+
+namespace Loom.Client.Calls;
+
+/// <summary>One attempt of a call inside a <see cref="CallBatch"/>. Its caller disposes of it when it stops waiting.</summary>
+internal sealed class BatchedCall(CallBatch batch, BatchItem item) : IThreadPoolWorkItem, IDisposable
+{
+    private readonly TaskCompletionSource<IMessage?> completion = new();
+    private IMessage? response;
+    private Exception? error;
+
+    public BatchItem Item => item;
+
+    /// <summary>
+    /// The response, or null if the caller must send its request alone. In that case the batch has applied nothing of it.
+    /// The task fails as a call that was sent alone would fail.
+    /// </summary>
+    public Task<IMessage?> Response => completion.Task;
+
+    /// <summary>Whether the call has its result, or its caller has left. The lock of the batch guards it.</summary>
+    public bool HasEnded { get; set; }
+
+    /// <summary>
+    /// Resumes the caller in a work item of its own, so that its code cannot hold up the other callers. The item goes to
+    /// the pool's global queue, which keeps its order. So all callers of one response run before the next batch is sent,
+    /// and their next calls share a request again.
+    /// </summary>
+    public void Resume(IMessage? result, Exception? failure)
+    {
+        response = result;
+        error = failure;
+        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+    }
+
+    public void Execute()
+    {
+        if (error is null)
+        {
+            completion.SetResult(response);
+        }
+        else
+        {
+            completion.SetException(error);
+        }
+    }
+
+    public void Dispose() => batch.Leave(this);
+}

@@ -1,0 +1,108 @@
+using System.Diagnostics;
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.Client.Connections;
+using Loom.Client.Protos;
+using Wire = Loom.Client.Protos.Etcd;
+
+namespace Loom.Client.Calls;
+
+/// <summary>
+/// Lets small calls that start at the same moment share a request, because a request of gRPC costs more CPU than the
+/// store's work for such a call (P8). A batch waits for no timer and for no other request. It is sent by a work item of
+/// the thread pool, so it collects only the calls that are made while the pool is busy with earlier items.
+/// </summary>
+internal sealed class CallBatcher
+{
+    private const int MaxCallBytes = CallBatch.MaxBytes / 4;
+
+    private readonly Lock gate = new();
+
+    // A batch is removed when it is sent, so this holds only the identities that are calling at this moment.
+    private readonly Dictionary<Route, CallBatch> collecting = [];
+
+    /// <summary>Runs the sending of a new batch. A test replaces it, to decide which calls share a batch.</summary>
+    public Action<Action> Schedule { get; set; } =
+        static send => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), send, preferLocal: false);
+
+    /// <summary>Adds the request of a call to a batch. Returns null if the caller must send it alone.</summary>
+    /// <param name="server">Where it goes. The caller is already counted among its calls.</param>
+    /// <param name="history">The history in which the call began.</param>
+    /// <param name="login">The caller's credentials.</param>
+    /// <param name="request">A request of any service.</param>
+    /// <param name="size">Its size in bytes.</param>
+    public BatchedCall? TryAdd(
+        ServerConnection server,
+        ClientHistory history,
+        Metadata login,
+        IMessage? request,
+        int size
+    )
+    {
+        // A request has one trace, so a call whose trace is recorded needs its own.
+        if (
+            server.CallsUnderWay == 1
+            || size > MaxCallBytes
+            || Activity.Current is { Recorded: true }
+            || ItemOf(request) is not { } item
+        )
+        {
+            return null;
+        }
+
+        Route route = new(server, history, login.GetValue("token"));
+        CallBatch batch;
+        BatchedCall? first;
+        lock (gate)
+        {
+            if (collecting.GetValueOrDefault(route)?.TryAdd(item, size) is { } added)
+            {
+                return added;
+            }
+
+            batch = new CallBatch(server, history, login);
+            first = batch.TryAdd(item, size);
+            collecting[route] = batch;
+        }
+
+        ScheduleSend(route, batch);
+        return first;
+    }
+
+    /// <summary>Returns null for a request whose response may be large. The server would only ask to send that one alone.</summary>
+    private static BatchItem? ItemOf(IMessage? request) =>
+        request switch
+        {
+            ReadRequest { Txn: null, Range: null or { RangeEnd.IsEmpty: true } } read => new() { Read = read },
+            WriteRequest { Session: not 0 } write when !ReturnsValues(write.Write) => new() { Write = write },
+            _ => null,
+        };
+
+    private static bool ReturnsValues(StoreWrite write) =>
+        write is { Put.PrevKv: true } or { Delete.PrevKv: true } || (write.Txn is { } txn && ReturnsValues(txn));
+
+    private static bool ReturnsValues(Wire.TxnRequest txn) =>
+        txn.Success.Any(ReturnsValues) || txn.Failure.Any(ReturnsValues);
+
+    private static bool ReturnsValues(Wire.RequestOp operation) =>
+        operation is { RequestRange: not null } or { RequestPut.PrevKv: true } or { RequestDeleteRange.PrevKv: true }
+        || (operation.RequestTxn is { } nested && ReturnsValues(nested));
+
+    private void ScheduleSend(Route route, CallBatch batch) => Schedule(() => Send(route, batch));
+
+    private void Send(Route route, CallBatch batch)
+    {
+        lock (gate)
+        {
+            if (collecting.GetValueOrDefault(route) == batch)
+            {
+                collecting.Remove(route);
+            }
+        }
+
+        _ = batch.SendAsync();
+    }
+
+    /// <summary>What the headers of a request say. Only calls that agree in all of it can share one.</summary>
+    private readonly record struct Route(ServerConnection Server, ClientHistory History, string? Token);
+}

@@ -1,0 +1,44 @@
+using System.Text;
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.Client.Protos;
+
+namespace Loom.Client.Translation;
+
+/// <summary>What a client and its server agree on about a batch, which is one request for several calls.</summary>
+internal static class BatchFormat
+{
+    /// <summary>A server refuses a batch with more calls.</summary>
+    public const int MaxCalls = 64;
+
+    /// <summary>Packs the error of one call, so that the client can treat it as that of a call that was sent alone.</summary>
+    public static CallFailure ToFailure(RpcException error)
+    {
+        CallFailure failure = new() { Status = (int)error.StatusCode, Detail = error.Status.Detail };
+        foreach (Metadata.Entry trailer in error.Trailers)
+        {
+            failure.Trailers[trailer.Key] = ByteString.CopyFrom(trailer.ValueBytes);
+        }
+
+        return failure;
+    }
+
+    /// <summary>Unpacks what <see cref="ToFailure"/> has packed.</summary>
+    public static RpcException ToException(CallFailure failure)
+    {
+        Metadata trailers = [];
+        foreach ((string name, ByteString value) in failure.Trailers)
+        {
+            if (name.EndsWith(Metadata.BinaryHeaderSuffix, StringComparison.Ordinal))
+            {
+                trailers.Add(name, value.ToByteArray());
+            }
+            else
+            {
+                trailers.Add(name, value.ToString(Encoding.ASCII));
+            }
+        }
+
+        return new RpcException(new Status((StatusCode)failure.Status, failure.Detail), trailers);
+    }
+}
