@@ -5,7 +5,6 @@ using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Tests.Support;
 using Loom.TestNodes;
-using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests;

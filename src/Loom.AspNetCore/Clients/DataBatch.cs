@@ -6,7 +6,6 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
-using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Clients;
 
@@ -55,7 +54,7 @@ internal sealed class DataBatch(
                 response.Position = position() ?? "";
                 left -= response.Results.Count;
                 stream.WriteOptions = left == 0 ? WithTrailers : null;
-                await stream.WriteAsync(response);
+                await stream.WriteAsync(response, context.CancellationToken);
             }
         }
         finally
