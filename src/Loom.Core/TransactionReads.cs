@@ -55,6 +55,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     /// <summary>The run does not count: its revision is compacted or lacks an index, or it cannot follow the others of its group.</summary>
     public bool MustRepeat { get; private set; }
 
+    /// <summary>The function has asked for a later revision than that of the run. No condition can show that this error is true.</summary>
+    public bool WasTooOld { get; private set; }
+
     /// <summary>A read has failed because no server responds. The next one would wait as long, and fail as well.</summary>
     public LoomException? Outage { get; private set; }
 
@@ -220,9 +223,16 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
                 .ConfigureAwait(false);
         }
 
+        if (query.Revision.Number > Revision)
+        {
+            // The revision of a group may be older than the call.
+            WasTooOld = true;
+            MustRepeat |= FollowsOthers;
+            throw TransactionErrors.Unprotected("a read of a later revision");
+        }
+
         // History cannot change, so it needs no condition.
-        return query.Revision.Number > Revision ? throw TransactionErrors.Unprotected("a read of a later revision")
-            : query.Revision.Number > 0 && query.Revision.Number < Revision
+        return query.Revision.Number > 0 && query.Revision.Number < Revision
                 ? (await FetchAsync(source, [query], at).ConfigureAwait(false))[0]
             : IsInKeyOrder(query) ? (await ReadAsync(source, [query], at).ConfigureAwait(false))[0]
             : throw TransactionErrors.Unprotected("a read that is filtered by revision or not sorted by key");
@@ -332,6 +342,11 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             own = OwnWrites.Within(key, at);
             inherited ??= [];
             inherited[key] = pair;
+            if (pair is null)
+            {
+                // This condition tells the store that a delete of the key will make no revision.
+                Set.Add(key, [], 0, Revision);
+            }
         }
 
         return own.Length == 0 ? pair : OwnWrites.Apply(own, key, pair is null ? [] : [pair]).SingleOrDefault();

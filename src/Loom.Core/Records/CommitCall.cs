@@ -135,7 +135,7 @@ internal sealed class CommitCall : IDisposable
 
         // An exception counts only if what it rests on is true. In a group, the conditions of the run show that. Otherwise
         // the function runs again behind a barrier. After one, the store also knows the date of the cluster (T6).
-        bool doubtsError = error is not null && !reads.MustRepeat && route.Earlier is null;
+        bool doubtsError = error is not null && !reads.MustRepeat && (route.Earlier is null || reads.WasTooOld);
         if (doubtsError || (builder.LacksDate && !isFresh))
         {
             await RefreshAsync().ConfigureAwait(false);

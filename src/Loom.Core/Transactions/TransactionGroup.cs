@@ -6,8 +6,8 @@ namespace Loom.Store.Transactions;
 /// </summary>
 /// <remarks>
 /// The outcome of an entry has only 32 bytes, and must be enough after a retry (P2). So it names just the number of applied
-/// transactions and the last revision. The other revisions follow from that, because each transaction with writes makes
-/// exactly one. If it makes none, as a delete of a missing key does, the group ends there.
+/// transactions and the last revision. The other revisions follow from that, because each transaction that
+/// <see cref="MayChange"/> something makes exactly one. If it makes none, as a delete of an empty range does, the group ends there.
 /// </remarks>
 internal static class TransactionGroup
 {
@@ -39,6 +39,25 @@ internal static class TransactionGroup
         return new Transaction(compares, own.Success, position == 0 ? group.Failure : []);
     }
 
+    /// <summary>Whether a transaction does more than delete keys that its own conditions require to be missing.</summary>
+    public static bool MayChange(Transaction transaction)
+    {
+        if (!transaction.Success.All(static write => write is DeleteOperation { Range.IsSingle: true }))
+        {
+            return true;
+        }
+
+        HashSet<KeyRange> missing =
+        [
+            .. transaction
+                .Compares.Where(static one =>
+                    one is { Target: CompareTarget.Mod, Operator: CompareOperator.Equal, Number: 0 }
+                )
+                .Select(static one => one.Range),
+        ];
+        return transaction.Success.Any(write => !missing.Contains(((DeleteOperation)write).Range));
+    }
+
     /// <summary>The revision of each transaction that was applied. The rest were not applied.</summary>
     public static Revision[] RevisionsOf(IReadOnlyList<Transaction> transactions, TransactionResult result)
     {
@@ -51,7 +70,7 @@ internal static class TransactionGroup
         for (int i = revisions.Length - 1; i >= 0; i--)
         {
             revisions[i] = new Revision(revision);
-            revision -= transactions[i].Success.Count > 0 ? 1 : 0;
+            revision -= MayChange(transactions[i]) ? 1 : 0;
         }
 
         return revisions;

@@ -26,6 +26,7 @@ internal static class GroupApplication
         for (int position = 0; position < group.Transaction.Success.Count; position++)
         {
             Transaction transaction = TransactionGroup.At(group.Transaction, position);
+            Transaction own = ((NestedOperation)group.Transaction.Success[position]).Transaction;
             CommittedEntry part = entry with { Part = position + 1, WantsResult = entry.WantsResult && position == 0 };
             ApplyResult one = apply(part, group with { Transaction = transaction });
             bool hasSucceeded = one.Outcome is { Code: 0, Branch: 1 };
@@ -38,7 +39,7 @@ internal static class GroupApplication
             whole.Keys += one.Keys;
 
             // Writes that change nothing make no revision, and the callers could not tell their revisions behind that.
-            bool isCounted = hasSucceeded && (transaction.Success.Count == 0 || one.Outcome.Revision > revision);
+            bool isCounted = hasSucceeded && (one.Outcome.Revision > revision || !TransactionGroup.MayChange(own));
             revision = one.Outcome.Revision;
             applied = isCounted || position == 0 ? position + 1 : applied;
             if (!isCounted && Stops)

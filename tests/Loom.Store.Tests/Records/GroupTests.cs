@@ -71,6 +71,72 @@ internal sealed class GroupTests : HotKeyFixture
             });
     }
 
+    [Test]
+    public async Task Updates_that_leave_a_missing_key_missing_share_an_entry([Values] bool existsAtFirst)
+    {
+        await (existsAtFirst ? Store.PutAsync("n", "a") : Task.CompletedTask);
+        long before = Hold();
+        Task first = Store.UpdateAsync<string>("n", old => old);
+        Task[] all = [.. Enumerable.Range(0, 20).Select(_ => Store.UpdateAsync<string>("n", _ => null))];
+        Task<Revision> last = AddAsync("n");
+        Held.SetResult();
+
+        await Task.WhenAll([first, .. all]);
+        Assert.That(await last, Is.EqualTo(Store.Get("n")!.ModRevision));
+        Assert.That(Node.Proposals - before, Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_delete_of_an_empty_range_does_not_shift_the_revisions_of_the_others()
+    {
+        Hold();
+        Task first = AddAsync("n");
+        Task<Revision> before = AddAsync("n", alsoWrites: "a");
+        Task empty = Store.CommitAsync(async t =>
+        {
+            bool isDiscovery = await t.GetAsync<int>("n") == 0;
+            t.Delete(isDiscovery ? KeyRange.Single("n") : KeyRange.Prefix("none/"));
+        });
+        Task<Revision> behind = AddAsync("n", alsoWrites: "b");
+        Held.SetResult();
+
+        await Task.WhenAll(first, empty);
+        Assert.That(
+            (await before, await behind),
+            Is.EqualTo((Store.Get("a")!.ModRevision, Store.Get("b")!.ModRevision))
+        );
+    }
+
+    [Test]
+    public async Task A_call_can_read_a_revision_that_is_newer_than_that_of_its_group()
+    {
+        TaskCompletionSource hasRead = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource goesOn = new();
+        Hold();
+        Task first = AddAsync("n");
+        Task slow = Store.CommitAsync(async t =>
+        {
+            if (await t.UpdateAsync<int>("n", n => n + 1) == 2)
+            {
+                hasRead.TrySetResult();
+                await goesOn.Task;
+            }
+        });
+        Held.SetResult();
+        await hasRead.Task;
+
+        Revision newer = await Store.PutAsync("other", 1);
+        Task late = Store.CommitAsync(async t =>
+        {
+            await t.UpdateAsync<int>("n", n => n + 1);
+            await t.RangeAsync(new RangeQuery(KeyRange.Single("other")) { Revision = newer });
+        });
+        goesOn.SetResult();
+
+        await Task.WhenAll(first, slow, late);
+        Assert.That(Store.Get<int>("n"), Is.EqualTo(3));
+    }
+
     [TestCase("record")]
     [TestCase("bytes")]
     [TestCase("plain record")]
