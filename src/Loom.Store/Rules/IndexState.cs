@@ -27,7 +27,7 @@ internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isE
     public static IndexState[] ReadAll(MapKeys keys, List<ReadOnlyMemory<byte>> found)
     {
         List<(string Index, string State)> states = found.ConvertAll(key => keys.ReadState(key.Span));
-        HashSet<(string Index, string State)> all = [.. states];
+        ILookup<string, string> ofIndex = states.ToLookup(one => one.Index, one => one.State);
         return
         [
             .. from one in states.Distinct()
@@ -35,8 +35,8 @@ internal sealed class IndexState(MapKeys keys, string id, bool isBuilt, bool isE
             select new IndexState(
                 keys,
                 one.Index,
-                all.Contains((one.Index, MapKeys.Built)),
-                all.Contains((one.Index, MapKeys.Enforced))
+                ofIndex[one.Index].Contains(MapKeys.Built),
+                ofIndex[one.Index].Contains(MapKeys.Enforced)
             ),
         ];
     }

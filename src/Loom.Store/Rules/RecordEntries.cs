@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Loom.Store.Model;
-using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
@@ -156,8 +155,8 @@ internal sealed class RecordEntries(MapKeys keys, IndexState[] indexes, StagedVi
         }
 
         PackedParts staying = new(next);
-        HashSet<ReadOnlyMemory<byte>>? table =
-            next.Length > FewValuesBytes ? new(staying.ToList(), KeyEquality.Instance) : null;
+        SortedSet<ReadOnlyMemory<byte>>? table =
+            next.Length > FewValuesBytes ? new(staying.ToList(), ByteOrder.Instance) : null;
         foreach (ReadOnlyMemory<byte> value in new PackedParts(old))
         {
             bool stays = table?.Contains(value) ?? staying.Contains(value.Span);

@@ -1,4 +1,3 @@
-using Loom.Client.Tests.Support;
 using Loom.Jobs;
 using static Loom.Client.Tests.Support.Steps;
 
