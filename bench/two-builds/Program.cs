@@ -1,5 +1,5 @@
-// One side of run.py. It opens a store, and then makes one kind of call for each line of its input. It uses only calls
-// that read the same in each build, so that one source compiles against both.
+// One side of run.py. It opens a store, and then makes one kind of call for each line of its input. One source compiles
+// against both builds. run.py defines HAS_LOAD for one that has LoomMap.LoadAsync.
 using System.Diagnostics;
 using System.Text;
 
@@ -13,6 +13,10 @@ byte[][] keyBytes = [.. keys.Select(Encoding.UTF8.GetBytes)];
 
 await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = args[0] });
 LoomMap<string, Item> map = new(store, "map");
+LoomMap<long, Account> accounts = new(store, "accounts");
+LoomIndex<string, long, Account> byCustomer = accounts.AddIndex("customer", account => account.Customer);
+accounts.AddIndex("balance", account => account.Balance);
+long loaded = 0;
 
 Dictionary<string, Func<Task<int>>> kinds = new()
 {
@@ -51,6 +55,31 @@ Dictionary<string, Func<Task<int>>> kinds = new()
     ["local get of bytes"] = () => Each(keyBytes, key => store.Get(key)),
     ["local typed get"] = () => Each(keys, key => store.Get<Item>(key)),
     ["local get from a map"] = () => Each(keys, key => map.Get(key)),
+    ["load a record with two indexes"] = async () =>
+    {
+        Account[] next = [.. Enumerable.Range(0, KeyCount).Select(_ => Account.Open(loaded++))];
+#if HAS_LOAD
+        await accounts.LoadAsync(next, account => account.Id);
+#else
+        await Task.WhenAll(
+            next.Chunk(20)
+                .Select(async some =>
+                    await store.CommitAsync(t => Array.ForEach(some, account => t.Put(accounts, account.Id, account)))
+                )
+        );
+#endif
+        return next.Length;
+    },
+    ["50 records by an index"] = async () =>
+    {
+        LoomQuery<long, Account> query = byCustomer.EqualTo(Account.Open(Random.Shared.NextInt64(loaded)).Customer);
+#if HAS_LOAD
+        int found = (await query.WithConsistency(ReadConsistency.Local).ToPageAsync(50)).Items.Count;
+#else
+        int found = (await query.With(ReadConsistency.Local).PageAsync(50)).Records.Count;
+#endif
+        return found == 50 ? 1 : throw new InvalidOperationException($"A customer has {found} accounts.");
+    },
 };
 
 Console.WriteLine(string.Join(',', kinds.Keys));
@@ -85,6 +114,14 @@ static Task<int> Each<TKey>(TKey[] all, Func<TKey, object?> read)
     }
 
     return Task.FromResult(all.Length);
+}
+
+/// <summary>About 500 B of JSON. Of each 1,000 accounts, a customer has every twentieth.</summary>
+internal sealed record Account(long Id, string Customer, long Balance, string Note)
+{
+    private static readonly string Filler = new('x', 430);
+
+    public static Account Open(long id) => new(id, $"customer-{id / 1000}-{id % 20}", id * 618_041 % 1_000_003, Filler);
 }
 
 internal sealed record Item(string Name, string Description, int Count, decimal Price);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the puts and gets of the library in two checkouts: run.py BEFORE AFTER [PAIRS]
+"""Compares the puts, gets, loads and queries of the library in two checkouts: run.py BEFORE AFTER [PAIRS]
 
 A difference of 2 % is smaller than this kind of machine drifts in a second. So both builds run at the same time, and
 take turns of 100 ms. Each ratio is the median over all turns of several pairs of processes.
@@ -18,6 +18,7 @@ PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
     <TargetFramework>net10.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
+    <DefineConstants>{constants}</DefineConstants>
   </PropertyGroup>
   <ItemGroup>
     <Compile Include="{source}" />
@@ -31,7 +32,9 @@ PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
 def build(checkout, folder):
     folder.mkdir()
     source = pathlib.Path(__file__).resolve().with_name("Program.cs")
-    (folder / "side.csproj").write_text(PROJECT.format(source=source, checkout=pathlib.Path(checkout).resolve()))
+    checkout = pathlib.Path(checkout).resolve()
+    constants = "HAS_LOAD" if (checkout / "src/Loom.Core/Records/LoomMap.Load.cs").exists() else ""
+    (folder / "side.csproj").write_text(PROJECT.format(source=source, checkout=checkout, constants=constants))
     subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
     return folder / "bin/Release/net10.0/side.dll"
 
