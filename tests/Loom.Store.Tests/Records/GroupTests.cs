@@ -78,7 +78,7 @@ internal sealed class GroupTests : HotKeyFixture
         long before = Hold();
         Task first = Store.UpdateAsync<string>("n", old => old);
         Task[] all = [.. Enumerable.Range(0, 20).Select(_ => Store.UpdateAsync<string>("n", _ => null))];
-        Task<Revision> last = AddAsync("n");
+        Task<Revision> last = Store.CommitAsync(async t => t.Put("n", await t.GetAsync<string>("n") + "b"));
         Held.SetResult();
 
         await Task.WhenAll([first, .. all]);
