@@ -95,7 +95,10 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     }
 
     /// <summary>Reads one page of records. All pages that follow from its cursor show the same revision.</summary>
-    /// <remarks>In a transaction, they all see the writes that were made before the first page, and no later ones.</remarks>
+    /// <remarks>
+    /// In a transaction, they all see the writes that were made before the first page, and no later ones. A cursor from
+    /// outside of that transaction gives only the place: the page then has the present records, which the commit protects.
+    /// </remarks>
     /// <param name="limit">The maximum number of records, from 1 to 10,000. A page also ends when its values have reached 32 MiB.</param>
     /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.NextCursor"/> of the page before, or null for the first page.</param>
     /// <param name="cancellationToken">Stops the call.</param>
@@ -112,7 +115,10 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         if (cursor is not null)
         {
             PageCursor before = PageCursor.Parse(cursor, rest.Range, rest.IsDescending);
-            rest = rest with { At = before.Revision, Range = Scan.Behind(rest.Range, before.Key, rest.IsDescending) };
+            rest = rest with { Range = Scan.Behind(rest.Range, before.Key, rest.IsDescending) };
+
+            // A commit protects only what was read at its own revision. Older values would be written over newer ones.
+            rest = rest.Reader.Transaction is null ? rest with { At = before.Revision } : rest;
         }
 
         using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>

@@ -35,6 +35,31 @@ internal sealed class QueryHabitTests
     }
 
     [Test]
+    public async Task An_old_cursor_in_a_transaction_neither_loses_an_update_nor_brings_a_record_back(
+        [Values] bool usesIndex
+    )
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, int> prices = store.Map<int, int>("prices");
+        LoomIndex<int, int, int> byPrice = prices.AddIndex("price", price => price);
+        LoomQuery<int, int> query = usesIndex ? byPrice.All() : prices.All();
+        await prices.LoadAsync([1, 2, 3], price => price);
+        string? cursor = (await query.ToPageAsync(1)).NextCursor;
+        await prices.DeleteAsync(2);
+        await prices.PutAsync(3, 30);
+
+        await store.CommitAsync(async t =>
+        {
+            foreach (LoomRecord<int, int> record in (await query.ToPageAsync(5, cursor)).Items)
+            {
+                t.Put(prices, record.Key, record.Value + 100);
+            }
+        });
+
+        Assert.That((await prices.All().ToPageAsync(5)).Items.Select(record => record.Value), Is.EqualTo([1, 130]));
+    }
+
+    [Test]
     public async Task A_cursor_of_the_other_direction_is_refused()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
