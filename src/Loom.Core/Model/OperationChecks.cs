@@ -1,5 +1,4 @@
 using System.Globalization;
-using Loom.Store.Transactions;
 
 namespace Loom.Store.Model;
 

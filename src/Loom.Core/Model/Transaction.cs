@@ -1,5 +1,4 @@
 using Loom.Store.Model;
-using Loom.Store.Transactions;
 
 namespace Loom.LowLevel;
 

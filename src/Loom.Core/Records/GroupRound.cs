@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Store.Model;
 using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Loom.Store.Transactions;
+using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Transactions;
+using Loom.Store.Model;
 
 namespace Loom.Store.Apply;
 

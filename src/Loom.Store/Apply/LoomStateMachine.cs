@@ -6,7 +6,6 @@ using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.Snapshots;
 using Loom.Store.State;
-using Loom.Store.Transactions;
 using Loom.Store.Watch;
 
 namespace Loom.Store.Apply;

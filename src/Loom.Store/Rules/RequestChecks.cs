@@ -1,7 +1,6 @@
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.State;
-using Loom.Store.Transactions;
 
 namespace Loom.Store.Rules;
 

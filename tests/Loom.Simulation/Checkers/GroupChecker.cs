@@ -3,7 +3,7 @@ using Loom.Raft;
 using Loom.Raft.Proposals;
 using Loom.Simulation.Engine;
 using Loom.Store.Commands;
-using Loom.Store.Transactions;
+using Loom.Store.Model;
 
 namespace Loom.Simulation.Checkers;
 

@@ -2,6 +2,7 @@ using Loom.Raft.Proposals;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.Engine;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Transactions;
 
 namespace Loom.Simulation.Cluster;

@@ -1,4 +1,4 @@
-using Loom.Store.Transactions;
+using Loom.Store.Model;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Records.Shop;

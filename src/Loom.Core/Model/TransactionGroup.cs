@@ -1,4 +1,4 @@
-namespace Loom.Store.Transactions;
+namespace Loom.Store.Model;
 
 /// <summary>
 /// Transactions that travel in one log entry, because each was built on the writes of those before it (X4). The store
