@@ -179,8 +179,11 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     {
         while (true)
         {
-            // Before the look at the history, so that it is no server of a later one.
-            (Task changed, ServerConnection? server) = (servers.Changed, servers.Server);
+            // Taken first, so that the wait below does not miss a change that comes in between.
+            Task changed = servers.Changed;
+
+            // Read before the history is checked. After a restore in between, it could be a server of the new history.
+            ServerConnection? server = servers.Server;
             call.ThrowIfOver();
             if (servers.IsClosed)
             {
