@@ -244,7 +244,7 @@ internal sealed class CheckpointTests
             hang.Wait();
         };
         Task<Exception?> done = live.BeginCheckpoint().Task;
-        flushes.Wait();
+        Assert.That(flushes.Wait(60_000), Is.True, "the checkpoint has begun to flush");
         Assert.That(live.Dispose, Throws.InstanceOf<IOException>().With.Message.Contains("may still write"));
         hang.Set();
         Assert.That(done.Wait(60_000), Is.True);
@@ -265,7 +265,7 @@ internal sealed class CheckpointTests
             Thread.Sleep(1000);
         };
         _ = live.BeginCheckpoint();
-        flushes.Wait();
+        Assert.That(flushes.Wait(60_000), Is.True, "the checkpoint has begun to flush");
         Assert.That(live.Dispose, Throws.Nothing);
     }
 
