@@ -5,18 +5,18 @@ namespace LoomSamples;
 
 /// <summary>Builds all clusters. It runs in every datacenter, and has no code for the death of another one.</summary>
 internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, IConfiguration configuration)
-    : IJobHandler<CreateCluster>,
-        IJobHandler<BuildNode>
+    : IWorkflow<CreateCluster>,
+        IWorkflow<BuildNode>
 {
     /// <summary>If a node fails for good, the other nodes are undone, and then the steps before them.</summary>
-    public async Task RunAsync(CreateCluster order, JobContext job, CancellationToken cancellationToken)
+    public async Task RunAsync(CreateCluster order, WorkflowContext job)
     {
         string network = $"/networks/{Uri.EscapeDataString(order.Name)}";
         await job.StepAsync("begin", _ => SetState("building"), undo: _ => SetState("failed"));
         string subnet = await job.StepAsync(
             "network",
             ct => SendAsync(job, HttpMethod.Put, network, null, ct),
-            undo: (_, ct) => SendAsync(job, HttpMethod.Delete, network, null, ct)
+            undo: ct => SendAsync(job, HttpMethod.Delete, network, null, ct)
         );
 
         // Each node is a child job, which any datacenter may take. Meanwhile this job leaves its worker.
@@ -41,7 +41,7 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
         }
     }
 
-    public async Task RunAsync(BuildNode order, JobContext job, CancellationToken cancellationToken)
+    public async Task RunAsync(BuildNode order, WorkflowContext job)
     {
         await job.StepAsync("create", ct => DoAsync("create", ct), undo: ct => DoAsync("delete", ct));
         await job.StepAsync("bootstrap", ct => DoAsync("bootstrap", ct));
@@ -59,7 +59,7 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
     }
 
     private async Task<string> SendAsync(
-        JobContext job,
+        WorkflowContext job,
         HttpMethod method,
         string path,
         NodeTask? task,
@@ -72,7 +72,7 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
         using HttpResponseMessage response = await cloud.SendAsync(request, ct);
         if (response.StatusCode == HttpStatusCode.Conflict)
         {
-            await job.FailAsync("The cloud has no capacity.", retry: false, ct);
+            throw new JobFailedException("The cloud has no capacity.");
         }
 
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(ct);

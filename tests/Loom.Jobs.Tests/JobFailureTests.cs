@@ -142,7 +142,7 @@ internal sealed class JobFailureTests
         await using RunningQueue queue = new RunningQueue().Start();
         bool fails = true;
         queue.Handler = (job, token) =>
-            job.Id == "parent" ? job.CallChildAsync("child", 1, Plain)
+            job.Id == "parent" ? job.RunChildAsync("child", 1, Plain)
             : fails ? job.FailAsync("no", retry: false, token)
             : Task.CompletedTask;
         await queue.Jobs.EnqueuePlainAsync(new() { Id = "parent" });

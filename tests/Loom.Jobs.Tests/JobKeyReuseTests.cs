@@ -78,6 +78,18 @@ internal sealed class JobKeyReuseTests
         await store.Maintenance.CompactAsync(store.Status.Revision);
     }
 
+    private static async Task WorkflowAsync(WorkflowContext job, Plan plan)
+    {
+        await job.StepAsync("a", _ => Task.CompletedTask, undo: _ => Task.CompletedTask);
+        if (plan.Number >= 4)
+        {
+            JobOptions late = new() { ConcurrencyKey = "c", Delay = TimeSpan.FromSeconds(30) };
+            await job.CallChildAsync("b", plan with { Number = plan.Number - 4 }, plan.Number % 2 == 0 ? late : null);
+        }
+
+        job.SetResult(plan.Number % 3 == 0 ? throw new JobFailedException("no") : plan.Number);
+    }
+
     /// <summary>From the number 2 on, a job has a step. From 4 on, it calls a child, and 0, 3 and 6 fail.</summary>
     private static async Task HandleAsync(JobContext job, CancellationToken token)
     {
@@ -85,13 +97,8 @@ internal sealed class JobKeyReuseTests
         await job.HeartbeatAsync(1, token);
         if (plan.Number >= 2)
         {
-            await job.StepAsync("a", _ => Task.CompletedTask, undo: _ => Task.CompletedTask);
-        }
-
-        if (plan.Number >= 4)
-        {
-            JobOptions late = new() { ConcurrencyKey = "c", Delay = TimeSpan.FromSeconds(30) };
-            await job.CallChildAsync("b", plan with { Number = plan.Number - 4 }, plan.Number % 2 == 0 ? late : null);
+            await job.RunWorkflowAsync(flow => WorkflowAsync(flow, plan));
+            return;
         }
 
         job.SetResult(plan.Number);

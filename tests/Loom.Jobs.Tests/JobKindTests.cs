@@ -127,7 +127,7 @@ internal sealed partial class JobKindTests
             (await jobs.InfoAsync("a")).Error,
             Does.Contain("for the kind 'vm.delete'").And.Contain("name the queue in CallChildAsync")
         );
-        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["b", "b/:delete"]));
+        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["a", "b", "b/:delete"]));
         await host.StopAsync();
     }
 
@@ -251,14 +251,10 @@ internal sealed partial class JobKindTests
     [JsonSerializable(typeof(CreateVm))]
     private sealed partial class Json : JsonSerializerContext;
 
-    private sealed class Planner : IJobHandler<CreateVm>
+    private sealed class Planner : IWorkflow<CreateVm>
     {
-        public Task RunAsync(CreateVm payload, JobContext job, CancellationToken cancellationToken) =>
-            job.CallChildAsync(
-                "delete",
-                new DeleteVm(payload.Name),
-                queue: payload.Name == "any" ? job.Info.Queue : null
-            );
+        public Task RunAsync(CreateVm payload, WorkflowContext job) =>
+            job.CallChildAsync("delete", new DeleteVm(payload.Name), queue: payload.Name == "any" ? "default" : null);
     }
 
     private sealed class Outer(ConcurrentQueue<string> calls) : IJobMiddleware

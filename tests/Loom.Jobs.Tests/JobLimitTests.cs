@@ -24,7 +24,7 @@ internal sealed class JobLimitTests
     {
         await using RunningQueue queue = new RunningQueue().Start();
         JobOptions late = Plain with { OrderKey = "ann", Delay = TimeSpan.FromMinutes(1) };
-        queue.Handler = (job, _) => job.Id == "p" ? job.CallChildAsync("late", 0, late) : Task.CompletedTask;
+        queue.Handler = (job, _) => job.Id == "p" ? job.RunChildAsync("late", 0, late) : Task.CompletedTask;
         await queue.Jobs.EnqueuePlainAsync(new() { Id = "p" });
         await queue.Test.RunJobsAsync();
 

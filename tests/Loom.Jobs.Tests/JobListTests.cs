@@ -16,8 +16,8 @@ internal sealed class JobListTests
             job.Id switch
             {
                 "runs" => Task.Delay(Timeout.Infinite, token),
-                "sleeps" => job.DelayAsync("night", TimeSpan.FromDays(1)),
-                "parent" => job.CallChildAsync("dies", 0, Plain),
+                "sleeps" => job.RunWorkflowAsync(flow => flow.DelayAsync("night", TimeSpan.FromDays(1))),
+                "parent" => job.RunChildAsync("dies", 0, Plain),
                 "dies" or "parent/:dies" => job.FailAsync("no", retry: false, token),
                 _ => Task.CompletedTask,
             };

@@ -17,9 +17,11 @@ internal sealed class JobMistakeTests
         queue.Handler = (job, _) =>
             job.Id != "p"
                 ? Task.CompletedTask
-                : Task.WhenAll(
-                    job.CallChildAsync("a", ToAnn, new() { ConcurrencyKey = "ann" }),
-                    job.CallChildAsync("b", ToAnn, new() { MaxAttempts = 30, Priority = 0 })
+                : job.RunWorkflowAsync(flow =>
+                    Task.WhenAll(
+                        flow.CallChildAsync("a", ToAnn, new() { ConcurrencyKey = "ann" }),
+                        flow.CallChildAsync("b", ToAnn, new() { MaxAttempts = 30, Priority = 0 })
+                    )
                 );
         await queue.Jobs.EnqueueAsync(
             ToAnn,

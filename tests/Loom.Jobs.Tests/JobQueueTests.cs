@@ -102,7 +102,9 @@ internal sealed class JobQueueTests
         string id = (await jobs.EnqueuePlainAsync(B("p"), new() { MaxAttempts = 4 })).Id;
         foreach (int seconds in (int[])[1, 2, 3])
         {
-            await (await worker.NextAsync()).FailAsync("no");
+            JobContext failing = await worker.NextAsync();
+            await failing.HeartbeatAsync(B("far"));
+            await failing.FailAsync("no");
             Assert.That(
                 (await jobs.InfoAsync(id)).DueAt - test.Time.GetUtcNow(),
                 Is.InRange(TimeSpan.FromSeconds(seconds * 0.8), TimeSpan.FromSeconds(seconds))

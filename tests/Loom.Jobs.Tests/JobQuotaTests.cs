@@ -1,3 +1,4 @@
+using Loom.Jobs.Tests.Steps;
 using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -39,13 +40,14 @@ internal sealed class JobQuotaTests
         await using RunningQueue queue = new(new LoomOptions { QuotaBytes = 300_000 });
         JobOptions later = new() { Delay = TimeSpan.FromMinutes(5) };
         int ran = 0;
-        queue.Handler = async (job, _) =>
-        {
-            for (int i = 0; i < steps; i++)
+        queue.Handler = (plain, _) =>
+            plain.RunWorkflowAsync(async job =>
             {
-                await job.StepAsync($"{i}", _ => Task.FromResult(Interlocked.Increment(ref ran)));
-            }
-        };
+                for (int i = 0; i < steps; i++)
+                {
+                    await job.StepAsync($"{i}", _ => Task.FromResult(Interlocked.Increment(ref ran)));
+                }
+            });
         int count = await FillAsync(async _ => await queue.Jobs.EnqueuePlainAsync(later));
 
         // What is done may fill the quota for a while, so the clock must move.
@@ -59,6 +61,61 @@ internal sealed class JobQuotaTests
             "the backlog has drained"
         );
         Assert.That((queue.Begun.Distinct().Count(), ran), Is.EqualTo((count, count * steps)));
+    }
+
+    [Test]
+    public async Task Steps_leave_a_reserve_in_which_other_jobs_run_and_their_own_job_is_undone()
+    {
+        await using StepQueue queue = new(options: new LoomOptions { QuotaBytes = 300_000 });
+        int ran = 0;
+        queue["main"] = async job =>
+        {
+            await queue.Step(job, "first");
+            for (int i = 0; ; i++)
+            {
+                await job.StepAsync($"{i}", _ => Task.FromResult(new byte[3000 + Interlocked.Increment(ref ran)]));
+            }
+        };
+        queue.Plain("plain", (_, _) => queue.Note("plain"));
+        await queue.EnqueueAsync(StepQueue.Of("plain") with { Delay = TimeSpan.FromMinutes(5) }, id: "later");
+        queue.Start(options => options.MaxConcurrency = 1);
+        await queue.EnqueueAsync();
+
+        JobInfo full = await queue.RunAsync(TimeSpan.FromMinutes(10));
+
+        Assert.That((full.WaitDescription, queue.Notes), Is.EqualTo(("space in the store", "first, plain")));
+        Assert.That(full.Error, Does.Contain("raise the quota"));
+        Assert.That(
+            await queue.Jobs.ListStepsAsync(StepQueue.Id),
+            Has.Count.EqualTo(ran + 1),
+            "Each step that ran is recorded."
+        );
+        await queue.Jobs.CancelAsync(StepQueue.Id);
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Cancelled, "first, plain, undo first"))
+        );
+        Assert.That(queue.Test.Store.Status.Alarms, Is.Empty);
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_handler_that_runs_for_days_does_not_fill_a_test_store()
+    {
+        await using StepQueue queue = new();
+        TaskCompletionSource begun = new();
+        TaskCompletionSource over = new();
+        queue.Plain("main", (_, token) =>
+            begun.TrySetResult() ? over.Task.WaitAsync(token) : throw new JobFailedException("It ran twice.")
+        );
+        queue.Start();
+        await queue.EnqueueAsync();
+        await begun.Task;
+
+        await queue.Test.AdvanceAsync(TimeSpan.FromDays(8));
+        over.SetResult();
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
     }
 
     [Test]
@@ -116,7 +173,7 @@ internal sealed class JobQuotaTests
         await using RunningQueue queue = new RunningQueue().Start(configure: options =>
             options.DoneRetention = TimeSpan.FromMinutes(1)
         );
-        queue.Handler = (job, _) => job.StepAsync("only", _ => Task.FromResult(1));
+        queue.Handler = (job, _) => job.RunWorkflowAsync(flow => flow.StepAsync("only", _ => Task.FromResult(1)));
         await queue.Jobs.EnqueuePlainAsync();
         await queue.Test.RunJobsAsync();
         await queue.Test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));

@@ -96,17 +96,47 @@ internal sealed class JobSuspicionTests
     }
 
     [Test]
-    public async Task A_job_that_makes_progress_outlives_any_number_of_workers()
+    public async Task A_job_that_makes_progress_outlives_a_worker_each_day_for_a_year()
     {
         await using RunningQueue queue = new();
         await queue.Jobs.EnqueuePlainAsync(new() { Id = "j" });
-        for (int death = 0; death < 6; death++)
+        for (int day = 0; day < 365; day++)
         {
-            await using ManualWorker doomed = queue.Jobs.OpenManualWorker();
+            await using ManualWorker doomed = queue.Jobs.OpenManualWorker(
+                new() { LeaseTimeToLive = TimeSpan.FromDays(9) }
+            );
             JobContext job = await doomed.NextAsync();
-            Assert.That((job.GetProgress<int>(), job.Held.Record.RunsAlone), Is.EqualTo((death, false)));
-            await job.HeartbeatAsync(death + 1);
+            Assert.That((job.GetProgress<int>(), job.Held.Record.RunsAlone), Is.EqualTo((day, false)));
+            await job.HeartbeatAsync(day + 1);
+            await queue.Test.AdvanceAsync(TimeSpan.FromDays(1));
         }
+    }
+
+    [Test]
+    public async Task A_job_that_reports_progress_and_then_crashes_pauses_longer_each_time_and_is_put_aside()
+    {
+        await using RunningQueue queue = new();
+        await queue.Jobs.EnqueuePlainAsync(new() { Id = "j" });
+        DateTimeOffset began = queue.Test.Time.GetUtcNow();
+        int deaths = 0;
+        while (true)
+        {
+            await using ManualWorker doomed = queue.Jobs.OpenManualWorker(
+                new() { LeaseTimeToLive = TimeSpan.FromDays(9) }
+            );
+            await Wait.UntilAsync(async () => (await queue.Jobs.InfoAsync("j")).State != JobState.Running);
+            JobInfo waiting = await queue.Jobs.InfoAsync("j");
+            if (waiting.State == JobState.Dead)
+            {
+                break;
+            }
+
+            await queue.Test.AdvanceAsync(waiting.DueAt - queue.Test.Time.GetUtcNow() ?? TimeSpan.Zero);
+            await (await doomed.NextAsync()).HeartbeatAsync(++deaths);
+        }
+
+        Assert.That(deaths, Is.EqualTo(10));
+        Assert.That(queue.Test.Time.GetUtcNow() - began, Is.GreaterThan(TimeSpan.FromHours(2)));
     }
 
     [Test]

@@ -53,11 +53,14 @@ internal sealed class JobTransactionTests
             Volatile.Write(ref faultsLeft, 2);
         }
 
-        Task working = jobs.RunWorkerAsync((job, token) => isInStep ? job.StepAsync("s", _ =>
-                    {
-                        job.CommitWithStep(Put);
-                        return Task.CompletedTask;
-                    }) : job.CompleteAsync(Put, token), stop.Token);
+        Task working = jobs.RunWorkerAsync(
+            (job, token) => isInStep ? job.RunWorkflowAsync(flow => flow.StepAsync("s", _ =>
+                        {
+                            flow.CommitWithStep(Put);
+                            return Task.CompletedTask;
+                        })) : job.CompleteAsync(Put, token),
+            stop.Token
+        );
         EnqueueResult added = await jobs.EnqueueAsync(1, new JobOptions { Kind = "k", MaxAttempts = 1 });
         JobDetails? ended = await jobs.WaitForCompletionAsync(added.Id).WaitAsync(Wait.Timeout);
         await stop.CancelAsync();

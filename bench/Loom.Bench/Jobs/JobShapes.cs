@@ -22,11 +22,13 @@ internal static class JobShapes
     /// <summary>Returns whether the job's last step has run.</summary>
     public static async Task<bool> RunStepsAsync(JobContext job)
     {
-        foreach (string name in Names)
+        await job.RunWorkflowAsync(static async workflow =>
         {
-            await job.StepAsync(name, static _ => Task.CompletedTask);
-        }
-
+            foreach (string name in Names)
+            {
+                await workflow.StepAsync(name, static _ => Task.CompletedTask);
+            }
+        });
         return true;
     }
 }

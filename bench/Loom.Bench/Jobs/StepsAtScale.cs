@@ -35,17 +35,18 @@ internal static class StepsAtScale
             List<long> begun = [];
             using CancellationTokenSource stop = new();
             Task working = jobs.RunWorkerAsync(
-                async (job, _) =>
-                {
-                    for (int step = 0; step <= steps; step++)
+                (claim, _) =>
+                    claim.RunWorkflowAsync(async job =>
                     {
-                        await job.StepAsync($"{step}", _ =>
+                        for (int step = 0; step <= steps; step++)
                         {
-                            begun.Add(Stopwatch.GetTimestamp());
-                            return Task.CompletedTask;
-                        });
-                    }
-                },
+                            await job.StepAsync($"{step}", _ =>
+                            {
+                                begun.Add(Stopwatch.GetTimestamp());
+                                return Task.CompletedTask;
+                            });
+                        }
+                    }),
                 stop.Token
             );
             await jobs.WaitForCompletionAsync((await JobShapes.EnqueueAsync(jobs)).Id, token);
@@ -61,8 +62,9 @@ internal static class StepsAtScale
         await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }, token);
         JobQueue jobs = new(store, "q");
         ConcurrentQueue<TimeSpan> wakes = [];
-        async Task HandleAsync(JobContext job, CancellationToken _) =>
-            wakes.Enqueue(Stopwatch.GetElapsedTime(await job.WaitForSignalAsync<long>("go", TimeSpan.FromDays(3))));
+        Task HandleAsync(JobContext claim, CancellationToken _) => claim.RunWorkflowAsync(WaitAsync);
+        async Task WaitAsync(WorkflowContext job) =>
+            wakes.Enqueue(Stopwatch.GetElapsedTime((await job.WaitForSignalAsync<Go>(TimeSpan.FromDays(3))).SentAt));
         async Task<double> HeapAsync()
         {
             await Task.Delay(TimeSpan.FromSeconds(2), token);
@@ -94,7 +96,7 @@ internal static class StepsAtScale
             0,
             count,
             new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = token },
-            async (i, ct) => await jobs.SignalAsync($"{i}", "go", Stopwatch.GetTimestamp(), ct)
+            async (i, ct) => await jobs.SignalAsync($"{i}", new Go(Stopwatch.GetTimestamp()), ct)
         );
         await JobLoad.UntilAsync("the last wake", () => Task.FromResult(wakes.Count >= count), token);
         await stopSecond.CancelAsync();
@@ -104,4 +106,6 @@ internal static class StepsAtScale
             $"{count:N0} jobs that wait for a signal, on one member: {without - empty:0} MiB of heap in the store. The worker that began them holds {withFirst - without:0.0} MiB, and a new one adds {withSecond - without:0.0} MiB. With 16 senders, a job wakes {times[count / 2]:0} ms after the call of its signal in the median, and {times[^1]:0} ms at most."
         );
     }
+
+    private sealed record Go(long SentAt);
 }

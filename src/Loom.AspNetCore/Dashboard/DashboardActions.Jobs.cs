@@ -38,6 +38,9 @@ internal sealed partial class DashboardActions
             "resume" => ("Workers begin the jobs of this queue again.", () => queue.ResumeAsync(call.Token)),
             "retry" => await PlanEachAsync(call, queue, job => EffectOfRetryAsync(call, job), queue.RetryAsync),
             "cancel" => await PlanEachAsync(call, queue, job => new(EffectOfCancel(job)), queue.CancelAsync),
+            "signal" => await PlanSignalAsync(call, queue),
+            "skip-undo" => await PlanEachAsync(call, queue, job => new(EffectOfSkip(job)), queue.SkipFailedUndoAsync),
+            "terminate" => await PlanTerminateAsync(call, queue),
             "retry-all" => await PlanAllAsync(
                 call,
                 [JobState.Dead, JobState.Cancelled],
@@ -47,7 +50,7 @@ internal sealed partial class DashboardActions
             "cancel-all" => await PlanAllAsync(
                 call,
                 [JobState.Waiting, JobState.Running],
-                "are cancelled with their open children. Their finished steps are undone.",
+                "are cancelled with their open children. Their steps are undone.",
                 queue.CancelAllAsync
             ),
             "delete-all" => await PlanAllAsync(
@@ -60,7 +63,7 @@ internal sealed partial class DashboardActions
             "pause-schedule" => PlanPause(call, queue, isPaused: true),
             "resume-schedule" => PlanPause(call, queue, isPaused: false),
             _ => throw DashboardRefusal.Wrong(
-                "The action must be retry, cancel, retry-all, cancel-all, delete-all, pause, resume, trigger, pause-schedule or resume-schedule."
+                "The action must be retry, cancel, signal, skip-undo, terminate, retry-all, cancel-all, delete-all, pause, resume, trigger, pause-schedule or resume-schedule."
             ),
         };
 
@@ -154,6 +157,8 @@ internal sealed partial class DashboardActions
                 $"The job {job.Id} is {DashboardJobs.Text(job.State)}. Only a waiting, dead or cancelled job can be retried."
             ),
             { Kind: null } => throw Conflict($"The record of the job {job.Id} cannot be read."),
+            { IsOpen: true, Unread: not null } =>
+                "The workers try the parked job again. Without a mended version, it is parked once more.",
             { IsOpen: true } =>
                 "The job is due at once, and so is the next attempt of a step or an undo. A sleep, or a wait for a signal or a child, goes on.",
             { ParentQueue: { } queue } when JobKeys.ParentOf(job.Id) is { } parent =>
@@ -179,9 +184,12 @@ internal sealed partial class DashboardActions
             { IsOpen: false } => throw Conflict(
                 $"The job {job.Id} is {DashboardJobs.Text(job.State)}. Only a waiting or running job can be cancelled."
             ),
-            { EndsAs: not null } => throw Conflict($"The job {job.Id} is being stopped and undone already."),
-            _ => "The job is cancelled with its open children, and is never completed. Its finished steps are undone."
-                + (job.Record.ParentData is null ? "" : " Its parent fails too, unless it allows this child to fail."),
+            { EndsAs: not null } => throw Conflict(
+                $"The job {job.Id} is being stopped and undone already. If that does not end, end it by force."
+            ),
+            _ =>
+                "The job is cancelled with its open children, and is never completed. Its workflow may clean up, and its steps are undone."
+                    + (job.Record.ParentData is null ? "" : " Its parent fails too, unless it catches the failure."),
         };
 
     private static DashboardRefusal Conflict(string why) =>

@@ -47,6 +47,15 @@ internal static class DashboardJob
         return (await queue.Reads.JobAsync(id, [], token)).Job ?? throw Unknown();
     }
 
+    public static Task<IReadOnlyList<JobStep>> ListStepsAsync(DashboardCall call, string id) =>
+        DashboardJobs.Queue(call, DashboardJobs.Bounded(call, MostEntries)).ListStepsAsync(id, call.Token);
+
+    /// <summary>The kinds of the open waits. The name of a wait is its kind, '#' and its number.</summary>
+    public static IEnumerable<string> AwaitedSignals(IEnumerable<JobStep> steps) =>
+        steps
+            .Where(step => step is { Kind: JobStepKind.Signal, State: JobState.Waiting })
+            .Select(step => step.Name[..Math.Max(0, step.Name.LastIndexOf('#'))]);
+
     private static DashboardRefusal Unknown() =>
         new(
             StatusCodes.Status404NotFound,
@@ -76,15 +85,18 @@ internal static class DashboardJob
     {
         try
         {
-            IReadOnlyList<JobStep> all = await DashboardJobs
-                .Queue(call, DashboardJobs.Bounded(call, MostEntries))
-                .ListStepsAsync(id, call.Token);
+            IReadOnlyList<JobStep> all = await ListStepsAsync(call, id);
             IEnumerable<JobStep> shown = all.Index()
                 .OrderBy(step => Urgency(step.Item))
                 .Take(MostSteps)
                 .OrderBy(step => step.Index)
                 .Select(step => step.Item);
-            return new JsonObject { ["total"] = all.Count, ["rows"] = DashboardCall.List(shown.Select(Step)) };
+            return new JsonObject
+            {
+                ["total"] = all.Count,
+                ["rows"] = DashboardCall.List(shown.Select(Step)),
+                ["awaitedSignal"] = AwaitedSignals(all).FirstOrDefault(),
+            };
         }
         catch (OperationCanceledException) when (!call.Token.IsCancellationRequested)
         {

@@ -159,6 +159,7 @@ internal static class DashboardJobs
             ["waitsFor"] = Cut(job.WaitDescription),
             ["endsAs"] = Text(job.EndsAs),
             ["isUndone"] = job.IsUndone,
+            ["isParked"] = job.IsParked,
             ["worker"] = Cut(job.Worker),
             ["attempts"] = job.Attempts,
             ["maxAttempts"] = job.MaxAttempts,

@@ -34,6 +34,13 @@ internal sealed class Campaign
             );
         }
 
+        if (SynchronizationContext.Current is IReplayedCode)
+        {
+            throw new InvalidOperationException(
+                $"A workflow cannot hold the lock '{name}' outside of a step, because a wait would never release it. Nothing was written. Take it inside one step, or give the job an OrderKey."
+            );
+        }
+
         this.store = store;
         this.options = options?.Copy() ?? new LoomLockOptions();
         this.options.Check();

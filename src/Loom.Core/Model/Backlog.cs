@@ -9,15 +9,18 @@ namespace Loom.Store.Model;
 /// A backlog is stored work that drains only by more writes: a worker must write to take an item, and again to finish
 /// it. If new work could fill the whole quota, those writes would be refused, and the store would stay full for ever.
 /// So a replica refuses new work from four fifths of the quota on, and may drop the young history of the prefix.
+/// Work that has begun may grow too, as the journal of a workflow does. That stops at nine tenths.
 /// <para>
-/// The replica knows nothing of the keys below the prefix. It reads two things from the conditions of a transaction:
-/// <see cref="IsNewWork"/> marks new work, and a fence on a key of the prefix marks the write of a worker. Conditions
+/// The replica knows nothing of the keys below the prefix. It reads the conditions of a transaction:
+/// <see cref="IsNewWork"/> and <see cref="IsGrowth"/> are marks, and a fence on a key of the prefix shows a worker. Conditions
 /// reach the replica unchanged from every kind of client, so the rule needs no flag in the protocol.
 /// </para>
 /// </remarks>
 internal static class Backlog
 {
     public const string Prefix = "loom/";
+
+    private const string Limits = "New jobs may fill only four fifths of it, and the steps of jobs nine tenths.";
 
     private static readonly byte[] PrefixBytes = Encoding.UTF8.GetBytes(Prefix);
 
@@ -31,54 +34,61 @@ internal static class Backlog
         new(KeyRange.Single(key), CompareTarget.Version, CompareOperator.Less, 1);
 
     /// <summary>
+    /// A condition that holds while the key is absent, and that marks its transaction as the growth of work that has begun.
+    /// It is spelt "last changed before revision 1", and must come before the fence.
+    /// </summary>
+    public static Compare IsGrowth(ReadOnlyMemory<byte> key) =>
+        new(KeyRange.Single(key), CompareTarget.Mod, CompareOperator.Less, 1);
+
+    /// <summary>Whether this is the refusal of <see cref="NoRoom"/>, also if it has come through a client.</summary>
+    public static bool IsNoRoom(LoomException refusal) =>
+        refusal.Code == LoomErrorCode.NoSpace && refusal.Message.Contains(Limits, StringComparison.Ordinal);
+
+    /// <summary>
     /// Returns the bytes of the quota that a transaction must leave free. A worker may use all of the quota, even to add
     /// work, because it could not finish its item if that write were refused.
     /// </summary>
     public static long ReserveFor(Transaction transaction, long quota) =>
-        AddsWork(transaction) ? Math.Max(0, quota / 5) : 0;
+        Math.Max(0, quota / 10) * TenthsToLeave(transaction);
 
     /// <summary>The refusal of a write that would use the reserve.</summary>
     public static LoomException NoRoom(long bytes, long quota) =>
         new(
             LoomErrorCode.NoSpace,
-            $"The data has {bytes} bytes, and new work in queues may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let the workers finish queued work, cancel and remove some, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
+            $"The data has {bytes} bytes, and the quota is {quota}. {Limits} Outcome of this write: not applied. Let the workers finish queued work, cancel and remove some, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
         );
 
-    private static bool AddsWork(Transaction transaction)
+    private static int TenthsToLeave(Transaction transaction)
     {
         // A fence comes before the conditions of the write that it guards, so the first match decides.
         for (int i = 0; i < transaction.Compares.Count; i++)
         {
             Compare compare = transaction.Compares[i];
-            if (!HasKey(compare.Range.Start.Span))
+            int? tenths = compare switch
             {
-                continue;
-            }
-
-            if (compare is { Target: CompareTarget.Create, Operator: CompareOperator.Equal, Number: > 0 })
+                _ when !HasKey(compare.Range.Start.Span) => null,
+                { Target: CompareTarget.Create, Operator: CompareOperator.Equal, Number: > 0 } => 0,
+                { Target: CompareTarget.Mod, Operator: CompareOperator.Less, Number: 1, Range.IsSingle: true } => 1,
+                { Target: CompareTarget.Version, Operator: CompareOperator.Less, Number: 1 } => 2,
+                _ => null,
+            };
+            if (tenths is not null)
             {
-                return false;
-            }
-
-            if (compare is { Target: CompareTarget.Version, Operator: CompareOperator.Less, Number: 1 })
-            {
-                return true;
+                return tenths.Value;
             }
         }
 
-        return AddsWork(transaction.Success) || AddsWork(transaction.Failure);
+        return Math.Max(TenthsToLeave(transaction.Success), TenthsToLeave(transaction.Failure));
     }
 
-    private static bool AddsWork(IReadOnlyList<Operation> branch)
+    private static int TenthsToLeave(IReadOnlyList<Operation> branch)
     {
+        int most = 0;
         for (int i = 0; i < branch.Count; i++)
         {
-            if (branch[i] is NestedOperation nested && AddsWork(nested.Transaction))
-            {
-                return true;
-            }
+            most = branch[i] is NestedOperation nested ? Math.Max(most, TenthsToLeave(nested.Transaction)) : most;
         }
 
-        return false;
+        return most;
     }
 }

@@ -282,8 +282,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.SignalRefused,
             "signal refused",
-            "The job is unknown or has ended, the signal has another value, or its wait has timed out. Nothing was applied.",
-            "Check the id and the queue. JobQueue.ListStepsAsync shows what the job has received."
+            "The job is unknown, has ended or is being undone, or it has 1,000 unread signals. Nothing was applied.",
+            "Check the id and the queue. JobQueue.SignalOrEnqueueAsync starts a job that is not there."
         ),
         new(
             LoomErrorCode.Overflow,

@@ -224,7 +224,7 @@ public enum LoomErrorCode
     /// <summary>A transaction has enqueued a job whose id the queue already has. Nothing of the transaction was applied.</summary>
     JobAlreadyExists = 1095,
 
-    /// <summary>The job is unknown or has ended, the signal has another value, or its wait is over. Nothing was applied.</summary>
+    /// <summary>The job is unknown, has ended or is being undone, or it has 1,000 unread signals. Nothing was applied.</summary>
     SignalRefused = 1096,
 
     /// <summary>A sum does not fit into 64 bits. <c>IncrementAsync</c> throws <see cref="OverflowException"/> for it.</summary>

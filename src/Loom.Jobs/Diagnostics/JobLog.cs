@@ -14,7 +14,7 @@ internal static partial class JobLog
     [LoggerMessage(
         3102,
         LogLevel.Error,
-        "The job {Job} in {Queue} is put aside after {Attempts} attempts. Mend the cause, then retry it. Last error: {Error}"
+        "The job {Job} in {Queue} is put aside in its attempt {Attempts}. Mend the cause, then retry it. Last error: {Error}"
     )]
     public static partial void JobIsDead(this ILogger log, string job, string queue, int attempts, string? error);
 
@@ -97,8 +97,12 @@ internal static partial class JobLog
         string queue
     );
 
-    [LoggerMessage(3114, LogLevel.Warning, "This worker leaves the job {Job} in {Queue} to other workers: {Message}")]
-    public static partial void JobLeft(this ILogger log, string job, string queue, string message);
+    [LoggerMessage(
+        3114,
+        LogLevel.Warning,
+        "This worker parks the job {Job} in {Queue}, and leaves it to another version: {Message}"
+    )]
+    public static partial void JobParked(this ILogger log, string job, string queue, string message);
 
     [LoggerMessage(
         3115,
@@ -110,9 +114,16 @@ internal static partial class JobLog
     [LoggerMessage(
         3116,
         LogLevel.Warning,
-        "The handler of the job {Job} in {Queue} has returned without the {Step}, which an earlier run has recorded. Unless a new version has dropped it, a name or a branch rests on a value that is no step's result."
+        "The step {Step} of the job {Job} in {Queue} ignores its token. The job goes on without it, and the step may still run."
     )]
-    public static partial void StepPassedOver(this ILogger log, string job, string queue, string step);
+    public static partial void StepAbandoned(this ILogger log, string step, string job, string queue);
+
+    [LoggerMessage(
+        3117,
+        LogLevel.Warning,
+        "The job {Job} in {Queue} is done, and has not read {Count} of its signals."
+    )]
+    public static partial void SignalsUnread(this ILogger log, string job, string queue, int count);
 
     [LoggerMessage(
         3160,

@@ -2,7 +2,7 @@ namespace Loom.Jobs;
 
 /// <summary>
 /// Runs the jobs of one kind. Register it with <c>AddJobHandler</c>. Each run of a job gets a new handler, in its own
-/// scope of services.
+/// scope of services. For a job with durable steps and waits, implement <see cref="IWorkflow{TJob}"/> instead.
 /// </summary>
 /// <typeparam name="TJob">
 /// The type of the payload, which gives the kind of the job (see <see cref="JobKindAttribute"/>).
@@ -25,7 +25,7 @@ public interface IJobHandler<in TJob>
     /// again after a crash, so its effects outside of Loom happen at least once.
     /// </summary>
     /// <param name="payload">The value that was enqueued.</param>
-    /// <param name="job">The running job, with its id, steps, waits and progress.</param>
+    /// <param name="job">The running job, with its id and its progress.</param>
     /// <param name="cancellationToken">
     /// Cancelled when the job is cancelled or taken over, when its timeout ends, or when the host stops. Throw then,
     /// because a handler that returns says that its job is done.

@@ -42,6 +42,13 @@ internal sealed class JobWorkerService(JobQueue jobs, IServiceProvider services,
             try
             {
                 Task running = Jobs.RunUntilAsync(HandleAsync, options, stop.Token, abandon.Token);
+                foreach ((string kind, int version) in handlers.Versions.Where(one => one.Value > 1))
+                {
+                    // A job that this misses still runs when its wait ends.
+                    await Jobs.WakeOlderAsync(kind, version, stop.Token)
+                        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
+
                 NoteBegun();
                 await running.ConfigureAwait(false);
             }

@@ -71,17 +71,22 @@ public static class LoomBuilderJobExtensions
     )
         where THandler : class
     {
-        Type[] payloads =
+        Type[] handled =
         [
             .. typeof(THandler)
                 .GetInterfaces()
-                .Where(one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IJobHandler<>))
-                .Select(one => one.GenericTypeArguments[0]),
+                .Where(one =>
+                    one.IsGenericType
+                    && (
+                        one.GetGenericTypeDefinition() == typeof(IJobHandler<>)
+                        || one.GetGenericTypeDefinition() == typeof(IWorkflow<>)
+                    )
+                ),
         ];
-        if (payloads.Length == 0)
+        if (handled.Length == 0)
         {
             throw new InvalidOperationException(
-                $"{typeof(THandler).Name} is no IJobHandler<TJob>. Implement that for each type of payload."
+                $"{typeof(THandler).Name} is no IJobHandler<TJob> and no IWorkflow<TJob>. Implement one of them for each type of payload."
             );
         }
 
@@ -90,9 +95,9 @@ public static class LoomBuilderJobExtensions
             nameof(Add),
             BindingFlags.NonPublic | BindingFlags.Static
         )!;
-        foreach (Type payload in payloads)
+        foreach (Type one in handled)
         {
-            add.MakeGenericMethod(payload, typeof(THandler))
+            add.MakeGenericMethod(one.GenericTypeArguments[0], typeof(THandler))
                 .Invoke(null, BindingFlags.DoNotWrapExceptions, null, [builder, handlers], null);
         }
 
@@ -116,7 +121,7 @@ public static class LoomBuilderJobExtensions
         TJob,
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
     >(this LoomBuilder builder, string queue = DefaultQueue, Action<JobWorkerOptions>? configure = null)
-        where THandler : class, IJobHandler<TJob>
+        where THandler : class
     {
         Add<TJob, THandler>(builder, HandlersOf(builder, queue, configure));
         return builder;
@@ -240,17 +245,24 @@ public static class LoomBuilderJobExtensions
         TJob,
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
     >(LoomBuilder builder, QueueHandlers handlers)
-        where THandler : class, IJobHandler<TJob>
+        where THandler : class
     {
         string kind = JobKindAttribute.Of<TJob>()
             ?? throw new InvalidOperationException(
                 $"The payload {typeof(TJob).Name} has no kind. Use a record of your own, or give it a [JobKind]."
             );
         JobKeys.CheckName(kind, nameof(kind));
-        builder.Services.TryAddScoped<THandler>();
-        handlers.Add(kind, (scope, job, token) =>
-            scope.GetRequiredService<THandler>().RunAsync(job.GetPayload<TJob>(), job, token)
-        );
+        if (typeof(THandler).IsAssignableTo(typeof(IJobHandler<TJob>)))
+        {
+            builder.Services.TryAddScoped<THandler>();
+            handlers.Add(kind, (scope, job, token) =>
+                ((IJobHandler<TJob>)scope.GetRequiredService<THandler>()).RunAsync(job.GetPayload<TJob>(), job, token)
+            );
+        }
+        else
+        {
+            WorkflowRegistration.Add<TJob, THandler>(builder.Services, handlers, kind);
+        }
     }
 
     /// <summary>The first call for a queue adds its worker.</summary>

@@ -15,6 +15,12 @@ internal sealed class QueueHandlers(string queue, string? store = null)
 
     public IReadOnlyCollection<string> Kinds => byKind.Keys;
 
+    /// <summary>The version of each workflow, by its kind.</summary>
+    public Dictionary<string, int> Versions { get; } = [];
+
+    /// <summary>Each throws if the host could not make a workflow.</summary>
+    public List<Action> Checks { get; } = [];
+
     public void Add(string kind, Func<IServiceProvider, JobContext, CancellationToken, Task> handler)
     {
         if (!byKind.TryAdd(kind, handler))
@@ -28,6 +34,7 @@ internal sealed class QueueHandlers(string queue, string? store = null)
     /// <summary>The options of the worker in a host that was built.</summary>
     public JobWorkerOptions OptionsIn(IServiceProvider services)
     {
+        Checks.ForEach(check => check());
         JobWorkerOptions options = Options.Checked();
         options.Kinds = Kinds;
         options.LoggerFactory ??= services.GetService<ILoggerFactory>();
@@ -51,9 +58,8 @@ internal sealed class QueueHandlers(string queue, string? store = null)
         AsyncServiceScope scope = services.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
         {
-            // Inside the middleware and the scope, so that both last until the steps have ended, and no longer.
-            Func<Task> run = () =>
-                job.Run.DriveAsync(() => byKind[job.Held.Record.Kind!](scope.ServiceProvider, job, token));
+            job.Services = services;
+            Func<Task> run = () => byKind[job.Held.Record.Kind!](scope.ServiceProvider, job, token);
             foreach (IJobMiddleware middleware in scope.ServiceProvider.GetServices<IJobMiddleware>().Reverse())
             {
                 Func<Task> inner = run;

@@ -32,7 +32,7 @@ public sealed record JobInfo
     public string? ParentQueue { get; init; }
 
     /// <summary>
-    /// What the suspended handler awaits, as text for people, such as <c>signal 'approve'</c>. It is null if the job
+    /// What the suspended workflow awaits, as text for people, such as <c>signal 'approve#1'</c>. It is null if the job
     /// awaits nothing, or only a worker.
     /// </summary>
     public string? WaitDescription { get; init; }
@@ -79,6 +79,13 @@ public sealed record JobInfo
     /// Why the last failed attempt failed, cut to 2,000 characters. It is null if no attempt has failed.
     /// </summary>
     public string? Error { get; init; }
+
+    /// <summary>
+    /// Whether the last worker could not run the job, because its workflow has a mistake or cannot read its data.
+    /// <see cref="Error"/> says why. Nothing is undone: each process that starts tries the job once, so a mended version
+    /// continues it.
+    /// </summary>
+    public bool IsParked { get; init; }
 
     /// <summary>The last ten attempts that failed or were lost with their worker, oldest first.</summary>
     public IReadOnlyList<JobFailure> Failures

@@ -16,6 +16,7 @@ internal sealed class JobKeys
     /// <summary>Between the id of a job and the name of its child. Neither Base64 nor a usual path has it.</summary>
     public const string ChildSeparator = "/:";
 
+    private const string Children = "children/";
     private const int TimeDigits = 15;
     private const int LongestId = 512;
     private const int LongestName = 200;
@@ -143,7 +144,25 @@ internal sealed class JobKeys
     /// That of a child lies within that of its parent, so it stays for an undo, and goes with the parent.
     /// </summary>
     public Family DataOf(JobRecord job) =>
-        new($"{job.ParentData ?? $"{root}/data/{job.CreatedAt.UtcTicks:x}-"}{job.Nonce:x}/");
+        new(
+            job.ParentData is { } parent
+                ? $"{parent}{Children}{job.Nonce:x}/"
+                : $"{root}/data/{job.CreatedAt.UtcTicks:x}-{job.Nonce:x}/"
+        );
+
+    /// <summary>The data of all descendants of a job.</summary>
+    public Family ChildrenOf(JobRecord job) => new(DataOf(job).Text(Children));
+
+    /// <summary>The signals that no wait has taken yet.</summary>
+    public Family SignalsOf(JobRecord job) => new(DataOf(job).Text("signals/"));
+
+    /// <summary>The ids of a group of signals that a job was sent one after the other.</summary>
+    public Family SignalIdsOf(JobRecord job, long group) => new(DataOf(job).Text($"signal-ids/{group:x}/"));
+
+    /// <summary>It exists while the job is stopped, so that none of its descendants begins (J13).</summary>
+    public string StopKeyOf(JobRecord job) => DataOf(job).Text("stopped");
+
+    public static byte[] SignalKey(Family signals, long number) => signals[$"{number:x16}"];
 
     /// <summary>They hold while no job with this id waits or runs.</summary>
     public Compare[] IsNotOpen(string id) =>

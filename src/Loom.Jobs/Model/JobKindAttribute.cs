@@ -1,9 +1,10 @@
 using System.Reflection;
+using System.Text.Json.Serialization;
 
 namespace Loom.Jobs;
 
 /// <summary>
-/// Gives a type of payload the name under which its jobs are stored. Without it, the kind is the type's full name, such
+/// Gives a type of payload or of signal the name under which it is stored. Without it, the kind is the type's full name, such
 /// as <c>Shop.Export</c>. So add it before you rename or move a type whose jobs may still wait.
 /// </summary>
 /// <param name="name">1 to 200 characters, without '/'.</param>
@@ -24,6 +25,17 @@ public sealed class JobKindAttribute(string name) : Attribute
         ?? throw new ArgumentException(
             $"A job needs a kind, and the type {typeof(T).Name} gives none. Nothing was written. Use a record of your own as the payload, or set Kind in the options."
         );
+
+    /// <exception cref="ArgumentException">The type does not say what the signal is for.</exception>
+    internal static string OfSignal<T>() =>
+        Known<T>.PolymorphicBase is { } family
+            ? throw new ArgumentException(
+                $"A signal is known by its type, so a {typeof(T).Name} would never reach a wait for {family.Name}. Nothing was written. Send it and wait for it as {family.Name}: SignalAsync<{family.Name}> and WaitForSignalAsync<{family.Name}>."
+            )
+            : Of<T>()
+                ?? throw new ArgumentException(
+                    $"A signal is known by its type, and {typeof(T).Name} says nothing about it. Nothing was written. Use a record of your own, such as Approval(string By)."
+                );
 
     /// <summary>The options, with the kind of the type unless they name one.</summary>
     internal static JobOptions Add<T>(JobOptions? options) =>
@@ -53,6 +65,15 @@ public sealed class JobKindAttribute(string name) : Attribute
             Kind = typeof(T).GetCustomAttribute<JobKindAttribute>()?.Name
                 ?? (IsOwn(typeof(T)) ? typeof(T).FullName!.Replace('+', '.') : null),
         };
+
+        /// <summary>The base class that JSON reads this type as, or null if it has none.</summary>
+        public static readonly Type? PolymorphicBase = PolymorphicBaseOf(typeof(T));
+
+        private static Type? PolymorphicBaseOf(Type type) =>
+            type.BaseType is not { } parent
+                ? null
+                : PolymorphicBaseOf(parent)
+                    ?? (parent.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false) ? parent : null);
 
         private static bool IsOwn(Type type) =>
             type is { IsGenericType: false, IsArray: false, Name: not ['<', ..] }

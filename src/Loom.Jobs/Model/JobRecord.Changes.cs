@@ -16,6 +16,9 @@ internal sealed partial record JobRecord
     private const int DeathsBeforeAlone = 2;
     private const int DeathsBeforeDead = 4;
 
+    // Servers may die beside a long job for other reasons. Its pauses double, so these deaths take two hours.
+    private const int DeathsWithProgressBeforeDead = 10;
+
     /// <summary>A delayed job goes to the workers so long before it is due, so the move does not delay it.</summary>
     private static readonly TimeSpan Lead = TimeSpan.FromMinutes(1);
 
@@ -59,7 +62,7 @@ internal sealed partial record JobRecord
             WaitsFor = null,
             WokenAt = null,
             Unread = null,
-            UnreadSignal = null,
+            ClaimedAt = now,
             Worker = worker,
             WorkerId = workerId,
             Slot = slot,
@@ -98,9 +101,10 @@ internal sealed partial record JobRecord
 
     /// <summary>The worker has died (J4).</summary>
     /// <param name="suspects">The workers that count against the job, with this one.</param>
+    /// <param name="hasProgressed">Whether the job has recorded a progress or a step under that worker.</param>
     /// <param name="delay">Lets a supervisor bring the dead server back, before the job can end another one.</param>
     /// <param name="now">The date.</param>
-    public JobRecord Orphaned(string[] suspects, TimeSpan delay, DateTimeOffset now)
+    public JobRecord Orphaned(string[] suspects, bool hasProgressed, TimeSpan delay, DateTimeOffset now)
     {
         string error = $"The worker {Worker} stopped answering during the last attempt.";
         JobRecord lost = Noted("The worker died, or lost its lease.", now) with
@@ -108,18 +112,43 @@ internal sealed partial record JobRecord
             Suspects = string.Join(' ', suspects),
             Takeovers = Takeovers + 1,
         };
-        if (EndsAs is not null && suspects.Length > DeathsBeforeDead)
+        bool killsWorkers = suspects.Length >= (hasProgressed ? DeathsWithProgressBeforeDead : DeathsBeforeDead);
+        if (EndsAs is not null && killsWorkers)
         {
             return lost.UndoFailed(error, now);
         }
 
-        if (EndsAs is null && (suspects.Length >= DeathsBeforeDead || Attempts >= MaxAttempts))
+        if (EndsAs is null && (killsWorkers || Attempts >= MaxAttempts))
         {
-            lost = lost.Stopping(JobState.Dead, error);
+            // A crash says nothing about the steps, so it undoes none. A retry continues the job, and a cancel undoes it.
+            return HasSteps
+                ? lost.Ended(JobState.Dead, now) with
+                {
+                    Error = error,
+                    HasUndo = true,
+                }
+                : lost.Stopping(JobState.Dead, error);
         }
 
-        return lost.RunsAlone ? lost with { DueAt = now + delay, Error = lost.Error ?? error } : lost;
+        TimeSpan pause = hasProgressed ? delay * Math.Pow(2, suspects.Length - DeathsBeforeAlone) : delay;
+        return lost.RunsAlone ? lost with { DueAt = now + pause, Error = lost.Error ?? error } : lost;
     }
+
+    /// <summary>A job that waits shows the failure of its step as its own.</summary>
+    public JobRecord WithStepFailure(string error, DateTimeOffset now) => Noted(error, now) with { Error = Cut(error) };
+
+    public JobRecord StoppedByParent() => Stopping(JobState.Cancelled) with { IsStoppedByParent = true };
+
+    /// <summary>The job is ended by force. If it runs, its worker loses it.</summary>
+    public JobRecord Terminated(JobTermination how, DateTimeOffset now) =>
+        (IsOpen ? this : Revived(now)).Stopping(JobState.Cancelled, "A caller has ended the job by force.") with
+        {
+            State = JobState.Waiting,
+            Termination = how > Termination ? how : Termination,
+            Round = Round + 1,
+            DueAt = null,
+            Next = default,
+        };
 
     /// <summary>The job goes no further. The first reason stands.</summary>
     public JobRecord Stopping(JobState end, string? error = null) =>
@@ -151,6 +180,15 @@ internal sealed partial record JobRecord
             EndedAt = now,
         };
 
+    /// <summary>Notes why a child has failed for good, for <see cref="StepFailedException.IsCausedBy"/> in its parent.</summary>
+    public JobRecord CausedBy(Exception? cause) =>
+        cause is null || ParentData is null || EndsAs is null
+            ? this
+            : this with
+            {
+                Causes = StepFailedException.CausesOf(cause),
+            };
+
     /// <summary>What follows by itself: the deadline, and the end of a job that has no steps to undo.</summary>
     public JobRecord Settled(DateTimeOffset now) =>
         Overdue(now) is var job && job is { State: JobState.Waiting, EndsAs: { } end, HasSteps: false }
@@ -174,6 +212,9 @@ internal sealed partial record JobRecord
             Attempts = 0,
             Turn = 0,
             Suspects = null,
+            Causes = null,
+            IsStoppedByParent = false,
+            Termination = EndsAs is null ? JobTermination.None : Termination,
             DueAt = null,
             WokenAt = now,
             DeadlineAt = DeadlineAt > now ? DeadlineAt : now + TimeAllowed,
@@ -181,7 +222,7 @@ internal sealed partial record JobRecord
             ExpiresAt = null,
         };
 
-    /// <summary>The caller deletes the steps and the progress.</summary>
+    /// <summary>The job begins anew. Storing this deletes its steps and its progress.</summary>
     public JobRecord Restarted() =>
         this with
         {
@@ -190,6 +231,15 @@ internal sealed partial record JobRecord
             HasProgress = false,
             HasSteps = false,
             HasJournal = true,
+        };
+
+    /// <summary>This new job as the next run of one that has ended, so that it gets the signals in that job's data.</summary>
+    public JobRecord InPlaceOf(JobRecord ended) =>
+        this with
+        {
+            Nonce = ended.Nonce,
+            Restarts = ended.Restarts + 1,
+            Signals = ended.Signals,
         };
 
     private static string FirstLine(string? text) =>

@@ -68,18 +68,38 @@ internal sealed partial record JobRecord
     /// <summary>The claim that ended last by its own write. By it a worker that got no response recognises that write.</summary>
     public long Claim { get; set; }
 
-    /// <summary>The ids of the workers that have died with this job since its last progress, with spaces between (J4).</summary>
+    /// <summary>The ids of the workers that have died with this job in a row, with spaces between (J4).</summary>
     public string? Suspects { get; set; }
 
     public string? Error { get; set; }
 
+    /// <inheritdoc cref="StepRecord.Causes"/>
+    public string? Causes { get; set; }
+
     public string? UndoError { get; set; }
 
-    /// <summary>Why the last worker could not read the job (J14). The next claim clears it.</summary>
+    /// <summary>Why the last worker could not run the job (J14). The next claim clears it.</summary>
     public string? Unread { get; set; }
 
-    /// <summary>The signal that it could not read, and that a caller may replace.</summary>
-    public string? UnreadSignal { get; set; }
+    /// <summary>How many signals the job was sent. It numbers them.</summary>
+    public long Signals { get; set; }
+
+    /// <summary>The version of the workflow that has last left the job to wait.</summary>
+    public int Version { get; set; }
+
+    /// <summary>When a worker last claimed it.</summary>
+    public DateTimeOffset? ClaimedAt { get; set; }
+
+    public JobTermination Termination { get; set; }
+
+    /// <summary>Whether it is stopped because an ancestor is.</summary>
+    public bool IsStoppedByParent { get; set; }
+
+    /// <summary>
+    /// The keys that say that an ancestor is stopped, each in a line. No worker begins the job while one of them exists
+    /// (J13). It is null for a job that is no child, or that was called to clean up.
+    /// </summary>
+    public string? StopKeys { get; set; }
 
     /// <summary>As JSON.</summary>
     public ReadOnlyMemory<byte> Failures { get; set; }
@@ -105,9 +125,6 @@ internal sealed partial record JobRecord
 
     /// <summary>Not null: the handler has left to wait for this, and its next run is the same attempt.</summary>
     public string? WaitsFor { get; set; }
-
-    /// <summary>How long a handler that seems to wait stays in its worker. It was once left too early (J12).</summary>
-    public TimeSpan? Linger { get; set; }
 
     /// <summary>Not null: the job goes no further. It ends so when its steps are undone (J13).</summary>
     public JobState? EndsAs { get; set; }
@@ -171,6 +188,7 @@ internal sealed partial record JobRecord
             WaitDescription = DueAt is null ? null : WaitsFor,
             EndsAs = EndsAs,
             IsUndone = IsUndone,
+            IsParked = Unread is not null && IsOpen,
             Worker = Worker,
             Error =
                 Unread is not null && IsOpen ? Unread
@@ -215,7 +233,6 @@ internal sealed partial record JobRecord
         job.Slot = fields.Of(job.Slot);
         job.Trace = fields.Of(job.Trace);
         job.WaitsFor = fields.Of(job.WaitsFor);
-        job.Linger = fields.Of(job.Linger);
         job.EndsAs = fields.Of((int)(job.EndsAs ?? 0)) is not 0 and var end ? (JobState)end : null;
         job.HasUndo = fields.Of(job.HasUndo);
         job.IsUndone = fields.Of(job.IsUndone);
@@ -230,7 +247,13 @@ internal sealed partial record JobRecord
         job.Revival = fields.Of(job.Revival);
         job.SkipsUndoBefore = fields.Of(job.SkipsUndoBefore);
         job.Unread = fields.Of(job.Unread);
-        job.UnreadSignal = fields.Of(job.UnreadSignal);
+        job.Signals = fields.Of(job.Signals);
+        job.Version = fields.Of(job.Version);
+        job.ClaimedAt = fields.Of(job.ClaimedAt);
+        job.Termination = (JobTermination)fields.Of((int)job.Termination);
+        job.IsStoppedByParent = fields.Of(job.IsStoppedByParent);
+        job.StopKeys = fields.Of(job.StopKeys);
+        job.Causes = fields.Of(job.Causes);
     }
 
     private JobFailure[] ReadFailures()

@@ -1,14 +1,14 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// One entry in the timeline of a job: a step, a wait or a child. A step appears when it has ended, or has run for 250
-/// ms.
+/// One entry in the timeline of a job: a step, a wait or a child. A step with an undo appears when it begins. Any
+/// other appears when it has ended, or has run for 250 ms.
 /// </summary>
 public sealed record JobStep
 {
     private readonly ByBytes result;
 
-    /// <summary>The name that the handler has given.</summary>
+    /// <summary>The name that the workflow has given. For a signal it is the kind and the number of the wait, such as <c>approve#1</c>.</summary>
     public required string Name { get; init; }
 
     /// <summary>Whether this is a step, a sleep, a signal or a child.</summary>
@@ -33,7 +33,7 @@ public sealed record JobStep
     public DateTimeOffset? DueAt { get; init; }
 
     /// <summary>
-    /// The name of the worker that wrote the entry last, or null for a signal that a caller has sent.
+    /// The name of the worker that wrote the entry last.
     /// </summary>
     public string? Worker { get; init; }
 

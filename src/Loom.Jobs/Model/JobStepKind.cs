@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Jobs;
 
-/// <summary>The calls of <see cref="JobContext"/> that a job records.</summary>
+/// <summary>The calls of <see cref="WorkflowContext"/> that a job records.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<JobStepKind>))]
 public enum JobStepKind
 {
@@ -12,9 +12,12 @@ public enum JobStepKind
     /// <summary><c>DelayAsync</c>.</summary>
     Sleep = 1,
 
-    /// <summary><c>WaitForSignalAsync</c>, or a signal that has come before its wait.</summary>
+    /// <summary><c>WaitForSignalAsync</c>.</summary>
     Signal = 2,
 
     /// <summary><c>CallChildAsync</c>.</summary>
     Child = 3,
+
+    /// <summary>The place at which the workflow has got the cancel of its job.</summary>
+    Cancel = 4,
 }

@@ -89,8 +89,4 @@ internal sealed class UnreadableJobException(string what, Exception? inner)
         LoomErrorCode.UnreadableRecord,
         $"{what} Nothing was applied. Run a version of the application that can read it.",
         inner: inner
-    )
-{
-    /// <summary>The signal that cannot be read, if no run has gone on from it. Another value may take its place.</summary>
-    public string? Signal { get; set; }
-}
+    );

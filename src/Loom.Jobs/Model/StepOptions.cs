@@ -10,13 +10,7 @@ public sealed record StepOptions
     public int? MaxAttempts { get; init; }
 
     /// <summary>
-    /// How long one attempt may take before its token is cancelled, at most 40 days. By default there is no limit.
+    /// How long one attempt may take before its token is cancelled and it has failed, at most 40 days. By default there is no limit.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
-
-    /// <summary>
-    /// Whether the step throws <see cref="StepFailedException"/> after its last attempt, so that the handler can
-    /// continue. By default the job fails for good at once, and no further code of its handler runs.
-    /// </summary>
-    public bool MayFail { get; init; }
 }

@@ -5,7 +5,8 @@ using Loom.Store.Records;
 namespace Loom.Jobs;
 
 /// <summary>
-/// The job that a handler is running. Use it to take durable steps, wait, save progress and end the job.
+/// The job that a handler is running. Use it to save progress and to end the job. For durable steps and waits, see
+/// <see cref="IWorkflow{TJob}"/>.
 /// </summary>
 /// <remarks>
 /// The worker keeps the job as long as the worker is alive, however long the job runs. If another worker has taken the
@@ -20,7 +21,7 @@ public sealed partial class JobContext
     internal JobContext(HeldJob held, CancellationToken stop)
     {
         Held = held;
-        Run = new HandlerRun(held, stop);
+        WorkerStop = stop;
         Payload = held.Record.Payload;
     }
 
@@ -41,11 +42,9 @@ public sealed partial class JobContext
     public ReadOnlyMemory<byte> Progress { get; private set; }
 
     /// <summary>
-    /// A key of 32 hex digits by which another system can recognize a repeated call. The job, each step and each undo
-    /// have their own key, which is the same in all attempts. A job that starts from the beginning after an undo gets
-    /// new keys.
+    /// A key of 32 hex digits by which another system can recognize a repeated call. It is the same in all attempts.
     /// </summary>
-    public string IdempotencyKey => StepWork.IdempotencyKeyOf(Run);
+    public string IdempotencyKey => Held.IdempotencyKeyOf("");
 
     /// <summary>
     /// Identifies this worker's hold on the job. Each later run has a greater token, so another system can use it to
@@ -58,13 +57,42 @@ public sealed partial class JobContext
 
     internal HeldJob Held { get; }
 
-    internal HandlerRun Run { get; }
+    /// <summary>The worker stops, so no further step begins.</summary>
+    internal CancellationToken WorkerStop { get; }
+
+    /// <summary>The services of the worker's host, or null if it has none.</summary>
+    internal IServiceProvider? Services { get; set; }
+
+    /// <summary>The workflow that the handler has run, or null if it has run none.</summary>
+    internal WorkflowRun? Workflow { get; private set; }
 
     /// <summary>The handler tried to complete or fail the job, with or without success.</summary>
     internal bool TriedToEnd { get; private set; }
 
     /// <summary>If the handler throws this on, it has a mistake, which no further attempt mends.</summary>
     internal NotSupportedException? RefusedResult { get; private set; }
+
+    /// <summary>
+    /// Runs this job as a workflow with durable steps. It is for a worker without a host: <c>AddJobHandler</c> calls it for
+    /// each <see cref="IWorkflow{TJob}"/>. The handler should do nothing else, because it is called for each replay.
+    /// </summary>
+    /// <param name="workflow">As <see cref="IWorkflow{TJob}.RunAsync"/>.</param>
+    /// <param name="version">As <see cref="JobVersionAttribute"/>.</param>
+    /// <returns>A task that ends when the job leaves this worker, whether it is done or only waits.</returns>
+    public Task RunWorkflowAsync(Func<WorkflowContext, Task> workflow, int version = 1)
+    {
+        ArgumentNullException.ThrowIfNull(workflow);
+        ArgumentOutOfRangeException.ThrowIfLessThan(version, 1);
+        if (Workflow is not null || Held.HasEnded)
+        {
+            throw new InvalidOperationException(
+                $"The job {Id} has run its workflow or has ended. Nothing was written. Run it once."
+            );
+        }
+
+        Workflow = new WorkflowRun(this, workflow, version);
+        return Workflow.RunAsync();
+    }
 
     /// <summary>Deserializes the payload of the job.</summary>
     /// <exception cref="LoomException">
@@ -85,8 +113,8 @@ public sealed partial class JobContext
     public T? GetProgress<T>() => JobValues.Read<T>("The progress", Progress, Held.Store.JsonOptions);
 
     /// <summary>
-    /// Saves progress, from which a later attempt can continue with <see cref="GetProgress"/>. A worker keeps its job
-    /// without heartbeats too.
+    /// Saves progress, from which a later attempt can continue with <see cref="GetProgress"/>. An attempt that fails
+    /// after a new progress counts as the first. A worker keeps its job without heartbeats too.
     /// </summary>
     /// <exception cref="FenceLostException">This worker no longer has the job. Nothing was applied.</exception>
     public Task HeartbeatAsync<T>(T progress, CancellationToken cancellationToken = default) =>
@@ -137,7 +165,7 @@ public sealed partial class JobContext
     ) => SaveAsync(progress, WithoutResult(build), cancellationToken);
 
     /// <summary>
-    /// Marks the job as done, after its steps and children have ended. A handler that returns does this by itself.
+    /// Marks the job as done. A handler that returns does this by itself.
     /// </summary>
     /// <exception cref="FenceLostException">
     /// This worker no longer has the job, or the job was cancelled. Nothing was applied.
@@ -178,8 +206,7 @@ public sealed partial class JobContext
     ) => CompleteWithAsync(WithoutResult(build), cancellationToken);
 
     /// <summary>
-    /// Ends this attempt as failed. The job is retried later, or fails for good if it has no attempts left. Inside a
-    /// step or an undo, this method throws, which fails the attempt of that step.
+    /// Ends this attempt as failed. The job is retried later, or fails for good if it has no attempts left.
     /// </summary>
     /// <param name="error">The reason. Its first 2,000 characters are stored.</param>
     /// <param name="retry">False to fail for good, without further attempts.</param>
@@ -188,11 +215,6 @@ public sealed partial class JobContext
     public async Task FailAsync(string error, bool retry = true, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(error);
-        if (StepWork.AttemptOf(Run) is not null)
-        {
-            throw new FailedByStepException(error, retry);
-        }
-
         await EndAsync(
                 () => retry ? Failure(error, null) : RunEnd.Failed(error, null),
                 null,
@@ -219,13 +241,11 @@ public sealed partial class JobContext
     /// Sets the result of the job, which its parent and <see cref="JobDetails.GetResult"/> return. The result is stored
     /// only when the job is completed, so a failed attempt leaves none.
     /// </summary>
-    /// <exception cref="InvalidOperationException">
-    /// The job has ended, or the call is inside a step, which a replay would skip.
-    /// </exception>
+    /// <exception cref="InvalidOperationException">The job has ended, or is a workflow.</exception>
     /// <exception cref="NotSupportedException">The value could not be read back from JSON.</exception>
     public void SetResult<T>(T result)
     {
-        StepWork.RequireOutside(Run);
+        RequireNoWorkflow(isCompletion: true);
         try
         {
             this.result = Held.HasEnded
@@ -241,19 +261,25 @@ public sealed partial class JobContext
         }
     }
 
-    internal RunEnd Completion() => RunEnd.Completed(result, Run.HasUndo, Held.Worker.Options.DoneRetention);
+    internal RunEnd Completion() => RunEnd.Completed(result, hasUndo: false, Held.Worker.Options.DoneRetention);
 
-    /// <summary>Runs that undo count their failures on from the job's attempts, and may have as many again.</summary>
-    internal RunEnd Failure(string error, Exception? cause) =>
-        Held.Record.EndsAs is null ? RunEnd.Failed(error, Held.Worker.RetryAt(Info with { Error = error }, cause))
-        : Held.Record.Attempts / 2 >= Held.Record.MaxAttempts ? RunEnd.PutAside(error, hasUndo: true)
-        : new("failed", (job, now) =>
-            job.GivenBack() with
-            {
-                Attempts = job.Attempts + 1,
-                DueAt = now + QueueUpkeep.AfterRefusal,
-            }
+    /// <summary>The end of an attempt that has failed.</summary>
+    internal RunEnd Failure(string error, Exception? cause)
+    {
+        // A run that undoes is no attempt, so its claim has not counted it.
+        int attempts = Held.HasProgressed ? 1 : Held.Record.Attempts + (Held.Record.EndsAs is null ? 0 : 1);
+        DateTimeOffset? retryAt = Held.Worker.RetryAt(Info with { Error = error, Attempts = attempts }, cause);
+
+        // This failure is that of a middleware or of the store. It says nothing about the steps, so it undoes none.
+        if (retryAt is null && (Held.Record.HasSteps || Held.WroteSteps))
+        {
+            return RunEnd.PutAside(error, hasUndo: true);
+        }
+
+        return new("failed", (job, now) =>
+            (job with { Attempts = attempts }).AttemptFailed(error, retryAt, now).CausedBy(cause)
         );
+    }
 
     /// <summary>Reads what is not in the record.</summary>
     internal async ValueTask LoadAsync()
@@ -278,7 +304,7 @@ public sealed partial class JobContext
     }
 
     /// <summary>A lambda that returns a value also converts to an action, which would drop an unfinished task in silence.</summary>
-    private static Action<LoomTransaction> WithoutResult<TIgnored>(Func<LoomTransaction, TIgnored> build)
+    internal static Action<LoomTransaction> WithoutResult<TIgnored>(Func<LoomTransaction, TIgnored> build)
     {
         ArgumentNullException.ThrowIfNull(build);
         return transaction => Unawaited.RequireFinished(build(transaction));
@@ -289,17 +315,23 @@ public sealed partial class JobContext
 
     private Task EndAsync(Func<RunEnd> end, Delegate? build, bool isCompletion, CancellationToken token)
     {
-        StepWork.RequireOutside(Run);
+        RequireNoWorkflow(isCompletion);
 
         // Also if the build throws: a handler that swallows that must not complete its job without its results.
         TriedToEnd = true;
-        return Run.WriteAsync(
-            () => CommitAsync(build, (own, ct) => Held.EndAsync(end(), own, ct), token),
-            isCompletion
-        );
+        return CommitAsync(build, (own, ct) => Held.EndAsync(end(), own, ct), token);
     }
 
-    private async Task CommitAsync(
+    /// <summary>A middleware may fail or postpone a job whose workflow it has not run. It must not complete one that is half done.</summary>
+    private void RequireNoWorkflow(bool isCompletion)
+    {
+        if (Workflow is not null || (isCompletion && Held.Record.HasSteps))
+        {
+            throw new InvalidOperationException($"Only its workflow can end the job {Id}. Nothing was written.");
+        }
+    }
+
+    internal async Task CommitAsync(
         Delegate? build,
         Func<Transaction, CancellationToken, ValueTask<TransactionResult>> send,
         CancellationToken token
@@ -320,7 +352,7 @@ public sealed partial class JobContext
     {
         byte[] bytes = StoreJson.Of<T>(Held.Store.JsonOptions).Write(progress);
         PutOperation put = Held.Keys.DataOf(Held.Record).Put(JobWrites.Progress, bytes);
-        return Run.WriteAsync(() => CommitAsync(build, SendAsync, token), isCompletion: null);
+        return CommitAsync(build, SendAsync, token);
 
         async ValueTask<TransactionResult> SendAsync(Transaction own, CancellationToken ct)
         {
@@ -332,6 +364,7 @@ public sealed partial class JobContext
             // It fails if a key that the function has read has changed. The function then runs again.
             if (saved.Succeeded)
             {
+                Held.HasProgressed |= !Progress.Span.SequenceEqual(bytes);
                 Progress = bytes;
                 Held.Progressed?.Invoke();
             }

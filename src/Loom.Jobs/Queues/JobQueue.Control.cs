@@ -51,8 +51,9 @@ public sealed partial class JobQueue
         );
 
     /// <summary>
-    /// Cancels a job, so that it is never completed. Its open children are cancelled, and its finished steps are
-    /// undone. A running job has its token cancelled, and counts as running until its handler returns. Use
+    /// Cancels a job, so that it is never completed. None of its descendants begins after this. A workflow gets a
+    /// <see cref="JobCanceledException"/>, and its steps are undone. Any other handler has its token cancelled, and its
+    /// job counts as running until it returns. Use
     /// <see cref="WaitForCompletionAsync"/> to wait for all that.
     /// </summary>
     /// <returns>False if the job is unknown, has ended, or is already being undone. Nothing has changed then.</returns>
@@ -187,10 +188,16 @@ public sealed partial class JobQueue
             return null;
         }
 
-        (JobRecord next, Operation[] writes) = record.IsOpen
-            ? (record with { DueAt = null, Round = record.Round + 1 }, [])
-            : JobWrites.Revive(Keys, record, time.GetUtcNow());
-        return [.. MoveOf(job, next)!, .. writes];
+        return MoveOf(
+            job,
+            record.IsOpen
+                ? record with
+                {
+                    DueAt = null,
+                    Round = record.Round + 1,
+                }
+                : JobWrites.Revive(record, time.GetUtcNow())
+        );
     }
 
     /// <summary>A job that waits to take this one's place goes too. A job that was put aside with its steps is undone now.</summary>

@@ -190,6 +190,14 @@ public sealed partial class JobQueue
         ReadOnlyMemory<byte> bytes = ToBytes(payload);
         options = JobKindAttribute.Add<T>(options);
         RequireKnown(options.Kind!);
+        if (options is { ReplaceExisting: true, Id: { } id } && StepAttempt.Of(Name, id) is not null)
+        {
+            // The successor would escape a cancel, and lose the unread signals.
+            throw new WorkflowFaultException(
+                "A step cannot replace its own job. Nothing was written. Await job.ContinueAsNewAsync in the workflow."
+            );
+        }
+
         return NewJob.Of(options.Id, options.ToRecord(time.GetUtcNow()), bytes);
     }
 

@@ -1,168 +1,236 @@
-using Loom.Store.Records;
+using System.Runtime.CompilerServices;
 
 namespace Loom.Jobs;
 
-// Signals, and the two ways to change one job: by itself, and in the caller's transaction.
+// Signals: typed messages that wait in a job's data until its workflow takes them (J11).
 public sealed partial class JobQueue
 {
-    // A change is tried again only when the job has changed between its read and its write.
-    private const int MaxTries = 100;
+    /// <summary>A job keeps two such groups, so it knows the ids of at least this many of its last signals.</summary>
+    private const int IdsInGroup = 1000;
 
     /// <summary>
-    /// Sends a job the value that it awaits with <see cref="JobContext.WaitForSignalAsync"/>. A signal that arrives
-    /// before the wait is kept. Sending the same value again does nothing, so the call is safe to repeat.
+    /// Sends a job a message that its workflow reads with <see cref="WorkflowContext.WaitForSignalAsync"/>. Each signal is
+    /// delivered once, in the order of sending. One that arrives before its wait is kept.
     /// </summary>
     /// <param name="id">The id of the job.</param>
-    /// <param name="name">
-    /// The name of the signal. Each name takes one value, unless the last worker could not read that value.
+    /// <param name="signal">The message. Only a wait for the same type gets it (see <see cref="JobKindAttribute"/>).</param>
+    /// <param name="signalId">
+    /// Makes the call safe to repeat: the job ignores a signal with the id of one of its last 1,000. Without it, each call is a new signal.
     /// </param>
-    /// <param name="value">The value, which is stored as JSON or as bytes.</param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <exception cref="LoomException">
-    /// SignalRefused: the job is unknown or has ended, the signal already has another value, or its wait has timed out.
-    /// Nothing was applied.
+    /// SignalRefused, if the job is unknown, has ended, is being undone, or has 1,000 unread signals. Nothing was applied.
     /// </exception>
-    public async Task SignalAsync<T>(string id, string name, T value, CancellationToken cancellationToken = default)
+    public Task SignalAsync<T>(
+        string id,
+        T signal,
+        string? signalId = null,
+        CancellationToken cancellationToken = default
+    ) => SendAsync(SignalOf(id, signal, signalId), cancellationToken);
+
+    /// <summary>Sends a job a message without an id, so each call is a new signal.</summary>
+    [OverloadResolutionPriority(-1)]
+    public Task SignalAsync<T>(string id, T signal, CancellationToken cancellationToken) =>
+        SignalAsync(id, signal, signalId: null, cancellationToken);
+
+    /// <summary>
+    /// Sends a job a message, and first enqueues that job if it does not exist or has ended. If the workflow returns before
+    /// it has read the message, it starts again with this payload. A dead job keeps its unread signals for its retry or its next
+    /// start, and only a cancel drops them. So one job for each customer can handle all of that customer's messages.
+    /// </summary>
+    /// <param name="payload">The payload, in case the job must be started.</param>
+    /// <param name="options">The options of that job. They must have an <see cref="JobOptions.Id"/>.</param>
+    /// <param name="signal">The message.</param>
+    /// <param name="signalId">Makes the call safe to repeat: the job ignores a second signal with this id.</param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    /// <exception cref="LoomException">
+    /// SignalRefused, if the job is of another kind, is being undone, or has 1,000 unread signals. Nothing was applied.
+    /// </exception>
+    public Task SignalOrEnqueueAsync<TJob, T>(
+        TJob payload,
+        JobOptions options,
+        T signal,
+        string? signalId = null,
+        CancellationToken cancellationToken = default
+    )
     {
-        byte[] bytes = SignalOf(id, name, value);
+        ArgumentNullException.ThrowIfNull(options);
+        string id = options.Id
+            ?? throw new ArgumentException("The options need an Id. Nothing was written.", nameof(options));
+        return SendAsync(SignalOf(id, signal, signalId) with { Start = Prepare(payload, options) }, cancellationToken);
+    }
+
+    /// <summary>
+    /// Sends a signal to a job as part of a transaction. If <c>SignalAsync</c> would refuse the signal, the whole commit
+    /// fails with that error.
+    /// </summary>
+    public void Signal<T>(LoomTransaction transaction, string id, T signal, string? signalId = null)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        Sending sending = SignalOf(id, signal, signalId);
+        _ = PlanAsync(transaction, id, async (job, reader) =>
+        {
+            RangeResult[] read = await reader
+                .RangesAsync(ReadsFor(sending, job), ReadConsistency.Local, default)
+                .ConfigureAwait(false);
+            return SignalWrites(sending, job, read);
+        });
+    }
+
+    /// <summary>For an operator, who names the kind and gives the JSON.</summary>
+    internal Task SignalJsonAsync(
+        string id,
+        string kind,
+        ReadOnlyMemory<byte> json,
+        string? signalId,
+        CancellationToken token
+    )
+    {
+        JobKeys.CheckId(id, nameof(id));
+        JobKeys.CheckName(kind, nameof(kind));
+        JobKeys.CheckId(signalId ?? "-", nameof(signalId));
+        return SendAsync(new Sending(id, kind, json, signalId), token);
+    }
+
+    private Sending SignalOf<T>(string id, T signal, string? signalId)
+    {
+        JobKeys.CheckId(id, nameof(id));
+        JobKeys.CheckId(signalId ?? "-", nameof(signalId));
+        return new Sending(id, JobKindAttribute.OfSignal<T>(), ToBytes(signal).ToArray(), signalId);
+    }
+
+    /// <summary>Each sender rewrites the job's record, so that condition also protects what else it has read.</summary>
+    private async Task SendAsync(Sending sending, CancellationToken token)
+    {
         for (int tries = 0; tries < MaxTries; tries++)
         {
-            (StoredJob? job, _, _) = await Reads.JobAsync(id, [], cancellationToken).ConfigureAwait(false);
-            byte[] key = SignalKey(id, name, job);
-            KeyValue? sent = (
-                await JobReads.RangeAsync(run, KeyRange.Single(key), cancellationToken).ConfigureAwait(false)
-            ).KeyValues.SingleOrDefault();
-            Transaction send = new(
-                [job!.Unchanged, Conditions.ModRevision(key) == (sent?.ModRevision ?? default)],
-                SignalWrites(job, name, sent, bytes),
-                []
-            );
-            if (send.Success.Count == 0 || (await run(send, cancellationToken).ConfigureAwait(false)).Succeeded)
+            (StoredJob? job, _, _) = await Reads.JobAsync(sending.JobId, [], token).ConfigureAwait(false);
+            Operation[] reads = [.. ReadsFor(sending, job).Select(query => new RangeOperation(query))];
+            IEnumerable<OperationResult> read =
+                reads.Length == 0 ? [] : (await run(new([], reads, []), token).ConfigureAwait(false)).Results;
+            List<Operation> writes = SignalWrites(sending, job, [.. read.Cast<RangeResult>()]);
+            Transaction send = new(StoredJob.ConditionsOf(Keys, sending.JobId, job), writes, []);
+            if (writes.Count == 0 || (await run(send, token).ConfigureAwait(false)).Succeeded)
             {
                 return;
             }
         }
 
-        throw JobErrors.KeepsChanging($"The job {id}", MaxTries);
+        throw JobErrors.KeepsChanging($"The job {sending.JobId}", MaxTries);
     }
 
-    /// <summary>
-    /// Sends a signal to a job as part of a transaction. If <see cref="SignalAsync"/> would refuse the signal, the
-    /// whole commit fails with that error.
-    /// </summary>
-    public void Signal<T>(LoomTransaction transaction, string id, string name, T value)
+    /// <summary>Counts the unread signals, and then looks for the signal's id in the present group of ids and the one before.</summary>
+    private RangeQuery[] ReadsFor(Sending sending, StoredJob? job)
     {
-        ArgumentNullException.ThrowIfNull(transaction);
-        byte[] bytes = SignalOf(id, name, value);
-        _ = PlanAsync(transaction, id, async (job, reader) =>
-            SignalWrites(job!, name, await reader.GetAsync(SignalKey(id, name, job)).ConfigureAwait(false), bytes)
-        );
-    }
-
-    /// <summary>False: the function has returned null, and nothing was written.</summary>
-    internal Task<bool> ChangeAsync(string id, Func<JobRecord, JobRecord?> change, CancellationToken token) =>
-        ChangeAsync(id, job => job is null ? null : MoveOf(job, change(job.Record)), token);
-
-    private async Task<bool> ChangeAsync(string id, Func<StoredJob?, List<Operation>?> change, CancellationToken token)
-    {
-        JobKeys.CheckId(id, nameof(id));
-        for (int tries = 0; tries < MaxTries; tries++)
-        {
-            (StoredJob? job, _, _) = await Reads.JobAsync(id, [], token).ConfigureAwait(false);
-            if (change(job) is not { } writes)
-            {
-                return false;
-            }
-
-            if (
-                (
-                    await run(new(StoredJob.ConditionsOf(Keys, id, job), writes, []), token).ConfigureAwait(false)
-                ).Succeeded
-            )
-            {
-                return true;
-            }
-        }
-
-        throw JobErrors.KeepsChanging($"The job {id}", MaxTries);
-    }
-
-    /// <summary>The transaction reads the job, so it runs again if the job changes before the commit.</summary>
-    private Task PlanAsync(
-        LoomTransaction transaction,
-        string id,
-        Func<StoredJob?, Reader, ValueTask<List<Operation>>> change
-    ) =>
-        transaction.PlanAsync(async reader =>
-        {
-            KeyValue?[] pairs = await reader
-                .GetManyAsync(Keys.FoldersOf(id).Select(folder => folder[id]))
-                .ConfigureAwait(false);
-            return new NestedOperation(
-                new([], await change(StoredJob.Of(Keys, id, pairs), reader).ConfigureAwait(false), [])
-            );
-        });
-
-    private List<Operation>? MoveOf(StoredJob job, JobRecord? next) =>
-        next is null ? null : JobWrites.Move(Keys, job.Id, job, next, time.GetUtcNow());
-
-    private byte[] SignalOf<T>(string id, string name, T value)
-    {
-        JobKeys.CheckId(id, nameof(id));
-        JobKeys.CheckNewId(name, nameof(name));
-        return ToBytes(value).ToArray();
-    }
-
-    private byte[] SignalKey(string id, string name, StoredJob? job) =>
-        Keys.StepsOf(
-            job?.Record
-                ?? throw JobErrors.SignalRefused(
-                    Name,
-                    id,
-                    name,
-                    "The queue has no such job. Check the id and the queue"
-                )
-        )[StepRecord.KeyOf(JobStepKind.Signal, name)];
-
-    /// <summary>The signal and its wait share one key, so either the value or the timeout comes first (J11).</summary>
-    private List<Operation> SignalWrites(StoredJob job, string name, KeyValue? stored, byte[] value)
-    {
-        (DateTimeOffset now, string key) = (time.GetUtcNow(), StepRecord.KeyOf(JobStepKind.Signal, name));
-        StepRecord? wait = stored is null ? null : StepRecord.Read(key, stored);
-        if (wait is { State: JobState.Done } && wait.Result.Span.SequenceEqual(value))
+        if (job?.Record is not { Signals: > 0 } record)
         {
             return [];
         }
 
-        bool replaces = job.Record.UnreadSignal == name;
-        string? wrong =
-            wait is { State: JobState.Done } && !replaces ? "It has another value, and the first one stands"
-            : job.Record.Settled(now) is not { IsOpen: true, EndsAs: null } ? "The job has ended, or is being undone"
-            : wait?.DueAt <= now || (wait is { State: JobState.Dead } && !wait.IsRetried(job.Record))
-                ? "Its wait has timed out"
-            : null;
-        StepRecord signal = new()
+        long group = record.Signals / IdsInGroup;
+        long[] groups = sending.SignalId is null ? [] : [group, group - 1];
+        IEnumerable<KeyRange> ids = groups.Select(one =>
+            KeyRange.Single(Keys.SignalIdsOf(record, one)[sending.SignalId!])
+        );
+        return [.. ids.Prepend(Keys.SignalsOf(record).All).Select(range => new RangeQuery(range) { CountOnly = true })];
+    }
+
+    private List<Operation> SignalWrites(Sending sending, StoredJob? job, RangeResult[] counts)
+    {
+        if (counts.Skip(1).Any(id => id.TotalCount > 0))
         {
-            State = JobState.Done,
-            StartedAt = wait?.StartedAt ?? now,
-            After = wait?.After ?? default,
-            EndedAt = now,
-            Result = value,
+            return [];
+        }
+
+        DateTimeOffset now = time.GetUtcNow();
+        bool starts = sending.Start is not null && job?.Record is null or { IsOpen: false, AwaitsUndo: false };
+        string? why =
+            !starts ? WhyRefused(sending, job?.Record.Settled(now), counts)
+            : job?.Record.State == JobState.Dead ? WhyFull(counts)
+            : null;
+        if (why is not null)
+        {
+            throw JobErrors.SignalRefused(Name, sending.JobId, sending.Kind, why);
+        }
+
+        bool restarts = starts && job?.Record.Kind == sending.Start!.Record.Kind;
+        JobRecord record =
+            !starts ? job!.Record.Woken(now)
+            : restarts ? sending.Start!.Record.InPlaceOf(job!.Record)
+            : sending.Start!.Record;
+        record = record with { HasJournal = true, Signals = record.Signals + 1 };
+        List<Operation> writes =
+            !starts ? MoveOf(job!, record)!
+            : restarts ? RestartOf(job!, record, sending.Start!.Payload)
+            : ReplaceOf(sending.Start! with { Record = record }, job)!;
+        SignalRecord signal = new()
+        {
+            Kind = sending.Kind,
+            Value = sending.Value,
+            SentAt = now,
+            Starts = sending.Start is not null,
+            Payload = sending.Start?.Payload ?? default,
         };
-        return wrong is not null
-            ? throw JobErrors.SignalRefused(Name, job.Id, name, wrong)
-            :
-            [
-                .. MoveOf(
-                    job,
-                    job.Record.Woken(now) with
-                    {
-                        HasJournal = true,
-                        Round = job.Record.Round + (replaces ? 1 : 0),
-                        UnreadSignal = replaces ? null : job.Record.UnreadSignal,
-                    }
-                )!,
-                Keys.StepsOf(job.Record).Put(key, signal.ToBytes()),
-            ];
+        writes.Add(new PutOperation(JobKeys.SignalKey(Keys.SignalsOf(record), record.Signals), signal.ToBytes()));
+        (long group, long place) = Math.DivRem(record.Signals, IdsInGroup);
+        if (sending.SignalId is { } signalId)
+        {
+            writes.Add(Keys.SignalIdsOf(record, group).Put(signalId));
+        }
+
+        if (place == 0 && group >= 2)
+        {
+            writes.Add(new DeleteOperation(Keys.SignalIdsOf(record, group - 2).All));
+        }
+
+        return writes;
+    }
+
+    /// <summary>Starts a job that has ended again. It keeps the ids of its signals, and a dead one also those that it has not read.</summary>
+    private List<Operation> RestartOf(StoredJob ended, JobRecord record, ReadOnlyMemory<byte> payload)
+    {
+        List<Operation> writes = [JobWrites.MarkAsEnqueue(Keys, ended.Id), .. MoveOf(ended, record)!];
+        if (record.HasPayload)
+        {
+            writes.Add(Keys.DataOf(record).Put(JobWrites.Payload, payload));
+        }
+
+        if (ended.Record.State != JobState.Dead)
+        {
+            JobKeys.Family signals = Keys.SignalsOf(record);
+            writes.Add(
+                new DeleteOperation(new(JobKeys.SignalKey(signals, 0), JobKeys.SignalKey(signals, record.Signals)))
+            );
+        }
+
+        return writes;
+    }
+
+    private static string? WhyRefused(Sending sending, JobRecord? job, RangeResult[] counts)
+    {
+        if (job is not { IsOpen: true, EndsAs: null })
+        {
+            return job is null
+                ? "The queue has no such job. Check the id and the queue"
+                : "The job has ended, or is being undone";
+        }
+
+        if (sending.Start is { } start && start.Record.Kind != job.Kind)
+        {
+            return $"The job is of the kind '{job.Kind}'. Use another id";
+        }
+
+        return WhyFull(counts);
+    }
+
+    private static string? WhyFull(RangeResult[] counts) =>
+        counts is [{ TotalCount: >= SignalRecord.MaxUnread }, ..]
+            ? $"The job has {SignalRecord.MaxUnread} unread signals. Try again when its workflow has read some"
+            : null;
+
+    private sealed record Sending(string JobId, string Kind, ReadOnlyMemory<byte> Value, string? SignalId)
+    {
+        /// <summary>The job to enqueue if there is none to take the signal.</summary>
+        public NewJob? Start { get; init; }
     }
 }

@@ -91,12 +91,7 @@ public sealed partial class JobQueue
     )
     {
         ArgumentNullException.ThrowIfNull(handler);
-        return RunUntilAsync(
-            (job, token) => job.Run.DriveAsync(() => handler(job, token)),
-            options,
-            cancellationToken,
-            CancellationToken.None
-        );
+        return RunUntilAsync(handler, options, cancellationToken, CancellationToken.None);
     }
 
     /// <summary>Runs a worker with the default options for this queue, until the token is cancelled.</summary>
@@ -173,7 +168,8 @@ public sealed partial class JobQueue
         return
         [
             .. entries
-                .All.OrderBy(step => step.StartedAt)
+                .All.Where(step => step is not { Kind: JobStepKind.Cancel, HasEnded: false })
+                .OrderBy(step => step.StartedAt)
                 .ThenBy(step => step.Order)
                 .Select(step => step.ToInfo(job!.Record)),
         ];

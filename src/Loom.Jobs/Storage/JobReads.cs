@@ -96,6 +96,9 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         entries.Add(steps, pairs, revision);
     }
 
+    public ValueTask<List<KeyValue>> AllAsync(KeyRange range, CancellationToken token) =>
+        PairsAsync(new RangeQuery(range), token).ToListAsync(token);
+
     /// <summary>The jobs that match, all at one revision.</summary>
     /// <param name="filter">Which jobs.</param>
     /// <param name="newestFirst">By their last change. False: by state and id, which costs less.</param>

@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.Store.Records;
 using static Loom.LowLevel.Conditions;
 
 namespace Loom.Jobs;
@@ -57,6 +58,18 @@ internal static class JobWrites
         Swap(before.Timer, after.Timer, writes);
         Swap(before.Order, after.Order, writes);
         Swap(before.Slot, after.Slot, writes);
+        Swap(before.Stop, after.Stop, writes);
+        if (from is not null && before.Stop is null && after.Stop is not null && to!.HasSteps)
+        {
+            // Any worker then stops its children, even if none is free to run the job (J13).
+            writes.Add(keys.Wake.Put(id + '\t'));
+        }
+
+        if (from is not null && to is not null)
+        {
+            writes.AddRange(DropsOfRestart(keys, from.Record, to));
+        }
+
         if (from is { Record.IsOpen: true } && to is { IsOpen: false })
         {
             AddEnd(keys, id, from.Record, to, writes);
@@ -97,13 +110,19 @@ internal static class JobWrites
         new NestedOperation(new([Backlog.IsNewWork(keys.Ready[id])], [], []));
 
     /// <summary>Lets a job that has ended go on. One that was undone begins anew (J13).</summary>
-    public static (JobRecord Record, Operation[] Writes) Revive(JobKeys keys, JobRecord job, DateTimeOffset now) =>
-        job is { IsUndone: true, EndsAs: null }
-            ? (
-                job.Revived(now).Restarted(),
-                [new DeleteOperation(keys.StepsOf(job).All), keys.DataOf(job).Delete(Progress)]
-            )
-            : (job.Revived(now), []);
+    public static JobRecord Revive(JobRecord job, DateTimeOffset now) =>
+        job is { IsUndone: true, EndsAs: null } ? job.Revived(now).Restarted() : job.Revived(now);
+
+    /// <summary>What a job that begins anew no longer needs. It keeps its unread signals, and the ids of its last signals.</summary>
+    public static Operation[] DropsOfRestart(JobKeys keys, JobRecord before, JobRecord after) =>
+        after.Nonce == before.Nonce && after.Restarts > before.Restarts
+            ?
+            [
+                new DeleteOperation(keys.StepsOf(after).All),
+                new DeleteOperation(keys.ChildrenOf(after).All),
+                keys.DataOf(after).Delete(Progress),
+            ]
+            : [];
 
     private static JobKeys.Family FolderOf(JobKeys keys, string id, JobRecord job, DateTimeOffset now) =>
         job.State switch
@@ -160,7 +179,7 @@ internal static class JobWrites
     }
 
     /// <summary>The empty keys that exist beside a record.</summary>
-    private readonly record struct Marks(byte[]? Timer, byte[]? Order, byte[]? Slot)
+    private readonly record struct Marks(byte[]? Timer, byte[]? Order, byte[]? Slot, byte[]? Stop)
     {
         public static Marks Of(JobKeys keys, string id, JobRecord? job, JobKeys.Family? folder)
         {
@@ -180,7 +199,8 @@ internal static class JobWrites
                     ? keys.TimerAt(time, id, isParked && job is { OrderKey: not null, Turn: 0 } ? job.Sequence : null)
                     : null,
                 isParked && job is { OrderKey: { } key, Turn: > 0 } ? keys.Order[key] : null,
-                job is { State: JobState.Running, ConcurrencyKey: not null } ? keys.SlotOf(job) : null
+                job is { State: JobState.Running, ConcurrencyKey: not null } ? keys.SlotOf(job) : null,
+                job is { IsOpen: true, EndsAs: not null } ? KeyText.Bytes(keys.StopKeyOf(job)) : null
             );
         }
     }

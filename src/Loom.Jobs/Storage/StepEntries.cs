@@ -10,6 +10,29 @@ internal sealed class StepEntries
     private readonly Dictionary<string, StepRecord> entries = [];
     private readonly Dictionary<string, (JobRecord Record, long Revision)> outcomes = [];
 
+    // For each version of the workflow, the last end that it had got when it made a call.
+    private readonly Dictionary<int, StepOrder> lastOfVersions = [];
+
+    // The key of each entry that was added or has changed, so that a replay need not look at all of them again.
+    private readonly List<string> changes = [];
+
+    public int Count => entries.Count;
+
+    /// <summary>About how much memory the results take.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The newest version of the workflow that has written an entry, or 0 if there is none.</summary>
+    public int Version { get; private set; }
+
+    /// <summary>Whether the undo of any step or child has begun.</summary>
+    public bool HasBegunUndo { get; private set; }
+
+    /// <summary>The last end that a run had got when it made a call. It is null if the journal is empty.</summary>
+    public StepOrder? LastAfter { get; private set; }
+
+    /// <summary>The time that the workflow saw in its first line, or null if it has recorded nothing.</summary>
+    public DateTimeOffset? StartedAt { get; private set; }
+
     /// <summary>It has all that others have written up to this revision. 0: it was not read yet.</summary>
     public long Revision { get; private set; }
 
@@ -32,6 +55,27 @@ internal sealed class StepEntries
         }
     }
 
+    /// <summary>The keys of the entries that have changed since the caller last asked.</summary>
+    public List<string> ChangesSince(ref int seen)
+    {
+        lock (gate)
+        {
+            List<string> keys = changes[seen..];
+            seen = changes.Count;
+            keys.RemoveAll(key => !entries.ContainsKey(key));
+            return keys;
+        }
+    }
+
+    /// <summary>The oldest version that has made a call after this end or a later one.</summary>
+    public int VersionAfter(StepOrder delivered)
+    {
+        lock (gate)
+        {
+            return lastOfVersions.Where(one => one.Value.CompareTo(delivered) >= 0).Min(one => one.Key);
+        }
+    }
+
     /// <summary>A read may be older than the holder's own last write.</summary>
     public void Add(StepRecord entry)
     {
@@ -39,7 +83,12 @@ internal sealed class StepEntries
         {
             if (entry.ModRevision > (entries.GetValueOrDefault(entry.Key)?.ModRevision ?? 0))
             {
+                Bytes += entry.Result.Length - (entries.GetValueOrDefault(entry.Key)?.Result.Length ?? 0);
                 entries[entry.Key] = entry;
+                changes.Add(entry.Key);
+                Version = Math.Max(Version, entry.WrittenBy);
+                HasBegunUndo |= entry.HasBegunUndo;
+                NoteCall(entry);
             }
         }
     }
@@ -58,6 +107,8 @@ internal sealed class StepEntries
                         ? read
                         : throw StepRecord.Lost(key);
                     outcomes[key[Outcome.Length..]] = (outcome, pair.ModRevision.Number);
+                    Bytes += pair.Value.Length;
+                    changes.Add(StepRecord.KeyOf(JobStepKind.Child, key[Outcome.Length..]));
                 }
                 else
                 {
@@ -66,6 +117,21 @@ internal sealed class StepEntries
             }
 
             Revision = revision;
+        }
+    }
+
+    private void NoteCall(StepRecord entry)
+    {
+        if (entry.Kind == JobStepKind.Cancel)
+        {
+            return;
+        }
+
+        StartedAt ??= entry.After == default ? entry.WorkflowTime : null;
+        LastAfter = LastAfter?.CompareTo(entry.After) > 0 ? LastAfter : entry.After;
+        if (lastOfVersions.GetValueOrDefault(entry.Version).CompareTo(entry.After) <= 0)
+        {
+            lastOfVersions[entry.Version] = entry.After;
         }
     }
 

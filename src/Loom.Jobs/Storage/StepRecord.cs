@@ -3,6 +3,11 @@ namespace Loom.Jobs;
 /// <summary>One entry of a job's journal, under <c>steps/KIND/NAME</c>. Only its reader sets a property in place.</summary>
 internal sealed record StepRecord
 {
+    /// <summary>The name of the entry that says where the workflow has got the cancel.</summary>
+    public const string CancelName = "job";
+
+    public static readonly string CancelKey = KeyOf(JobStepKind.Cancel, CancelName);
+
     // These three come from the key.
     public JobStepKind Kind { get; set; }
 
@@ -41,10 +46,28 @@ internal sealed record StepRecord
 
     public string? Error { get; set; }
 
+    /// <summary>The names of the exception types behind the error, with spaces between.</summary>
+    public string? Causes { get; set; }
+
     public ReadOnlyMemory<byte> Result { get; set; }
 
-    /// <summary>The handler gets a failure as an exception. It may act on that, so a retry does not take the failure back.</summary>
-    public bool MayFail { get; set; }
+    /// <summary>
+    /// Whether it has a result that only its undo gets. Its function has returned, but its own writes have failed. Or it has
+    /// run again after its job was stopped.
+    /// </summary>
+    public bool HasLateResult { get; set; }
+
+    /// <summary>What the step, or else its undo, has saved for its next attempt.</summary>
+    public ReadOnlyMemory<byte> Progress { get; set; }
+
+    /// <summary>The version of the workflow that first made this call.</summary>
+    public int Version { get; set; }
+
+    /// <summary>The version of the workflow that has last written this entry, for example with another timeout.</summary>
+    public int WrittenBy { get; set; }
+
+    /// <summary>The time that the workflow saw when it made this call.</summary>
+    public DateTimeOffset WorkflowTime { get; set; }
 
     public string? Queue { get; set; }
 
@@ -53,22 +76,30 @@ internal sealed record StepRecord
 
     public int ChildRound { get; set; }
 
+    public bool ChildHasSteps { get; set; }
+
     /// <summary>The revision of the journal when the child was enqueued. An older outcome is that of an earlier run.</summary>
     public long Begun { get; set; }
 
     /// <summary>As <see cref="Begun"/>, but an undo does not change it.</summary>
     public long CalledAt { get; set; }
 
+    /// <summary>Whether the stop of an ancestor has ended this child. That is no failure of the child.</summary>
     public bool IsCancelled { get; set; }
 
     public string Key => KeyOf(Kind, Name);
 
     /// <summary>The handler gets its result, or its failure.</summary>
-    public bool HasEnded => State == JobState.Done || (State == JobState.Dead && MayFail);
+    public bool HasEnded => State == JobState.Done || (State == JobState.Dead && !IsCancelled);
 
     public bool IsOpenChild => Kind == JobStepKind.Child && (State == JobState.Waiting || Undo == JobUndoState.Running);
 
     public bool AwaitsUndo => Undo is not (JobUndoState.None or JobUndoState.Done);
+
+    /// <summary>Whether what this call has done may be gone, so that its job cannot go on from it.</summary>
+    public bool HasBegunUndo =>
+        Undo is not (JobUndoState.None or JobUndoState.Possible)
+        && (Kind == JobStepKind.Step || State == JobState.Done);
 
     public string Subject => SubjectOf(Kind, Name);
 
@@ -101,9 +132,14 @@ internal sealed record StepRecord
 
     public byte[] ToBytes() => Fields.Write(this, Layout);
 
-    /// <summary>A failure that has ended the job does not count after a retry.</summary>
-    public bool IsRetried(JobRecord job) =>
-        State == JobState.Dead && !MayFail && Round < job.Revival && Undo != JobUndoState.Failed;
+    /// <summary>The record of a child that has ended, with all that it may have stored.</summary>
+    public JobRecord ChildRecord() =>
+        JobRecord.Read(Child) with
+        {
+            Round = ChildRound,
+            HasSteps = ChildHasSteps,
+            HasProgress = true,
+        };
 
     /// <summary>The entry of a child that has ended, from the child's last record.</summary>
     public StepRecord With(JobRecord outcome, long revision)
@@ -115,7 +151,12 @@ internal sealed record StepRecord
             : outcome.HasUndo ? JobUndoState.Possible
             : outcome.IsUndone || State != JobState.Waiting ? JobUndoState.Done
             : JobUndoState.None;
-        StepRecord known = this with { Undo = undo, ChildRound = outcome.Round };
+        StepRecord known = this with { Undo = undo, ChildRound = outcome.Round, ChildHasSteps = outcome.HasSteps };
+        if (outcome.Restarts > 0 || outcome.Signals > 0)
+        {
+            known.Child = LastRunOf(outcome).ToBytes();
+        }
+
         return State != JobState.Waiting
             ? known with
             {
@@ -128,10 +169,9 @@ internal sealed record StepRecord
                 Order = new(revision, 0),
                 EndedAt = outcome.EndedAt,
                 Error = error,
+                Causes = error is null ? null : outcome.Causes,
                 Result = outcome.Result,
-
-                // The parent must not end well above a child that is half done.
-                MayFail = MayFail && !IsCancelled && !known.AwaitsUndo,
+                IsCancelled = error is not null && outcome.IsStoppedByParent,
             };
     }
 
@@ -152,6 +192,19 @@ internal sealed record StepRecord
             UndoState = Undo,
             UndoneAt = UndoneAt,
         };
+
+    /// <summary>An undo or a retry of a child must find its signals, and replay its last run if it has continued as new.</summary>
+    private JobRecord LastRunOf(JobRecord outcome)
+    {
+        JobRecord child = JobRecord.Read(Child) with { Signals = outcome.Signals, Restarts = outcome.Restarts };
+        return outcome.Restarts == 0
+            ? child
+            : child with
+            {
+                Payload = outcome.Payload,
+                HasPayload = outcome.HasPayload,
+            };
+    }
 
     /// <summary>A step that has begun, and waits for no time, runs while its job does. A wait ends with its job.</summary>
     private JobState StateIn(JobRecord job) =>
@@ -180,10 +233,16 @@ internal sealed record StepRecord
         step.Worker = fields.Of(step.Worker);
         step.Error = fields.Of(step.Error);
         step.Result = fields.Of(step.Result);
-        step.MayFail = fields.Of(step.MayFail);
+        step.HasLateResult = fields.Of(step.HasLateResult);
+        step.Progress = fields.Of(step.Progress);
+        step.Version = fields.Of(step.Version);
+        step.WrittenBy = fields.Of(step.WrittenBy);
+        step.Causes = fields.Of(step.Causes);
+        step.WorkflowTime = fields.Of(step.WorkflowTime) ?? default;
         step.Queue = fields.Of(step.Queue);
         step.Child = fields.Of(step.Child);
         step.ChildRound = fields.Of(step.ChildRound);
+        step.ChildHasSteps = fields.Of(step.ChildHasSteps);
         step.Begun = fields.Of(step.Begun);
         step.CalledAt = fields.Of(step.CalledAt);
         step.IsCancelled = fields.Of(step.IsCancelled);

@@ -30,28 +30,26 @@ internal static class DemoWorker
             LoggerFactory = logs,
         };
         await new JobQueue(store, Queue)
-            .RunWorkerAsync((job, token) => WorkAsync(store, job, token), options)
+            .RunWorkerAsync((job, _) => job.RunWorkflowAsync(workflow => WorkAsync(store, job.Info, workflow)), options)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static async Task WorkAsync(ILoomReplica store, JobContext job, CancellationToken token)
+    private static async Task WorkAsync(ILoomReplica store, JobInfo claim, WorkflowContext job)
     {
-        (string worker, string cluster) = (job.Info.Worker!, Encoding.UTF8.GetString(job.Payload.Span));
+        string worker = claim.Worker!;
+        string cluster = Encoding.UTF8.GetString(job.Payload.Span);
         byte[] task = Bytes("tasks/" + job.Id);
-        byte[] Status(string status) => DemoDocuments.Task(job.Id, cluster, status, worker, job.Info.Attempts);
+        byte[] Status(string status) => DemoDocuments.Task(job.Id, cluster, status, worker, claim.Attempts);
         foreach (string step in Steps)
         {
             await job.StepAsync(step, _ => StepAsync(step));
         }
 
-        await job.CompleteAsync(
-            t =>
-            {
-                t.Put(task, Status("COMPLETE"));
-                t.Put(Bytes("nodes/" + job.Id), DemoDocuments.Node(job.Id, cluster, "ACTIVE", Random.Shared));
-            },
-            token
-        );
+        job.CommitWithCompletion(t =>
+        {
+            t.Put(task, Status("COMPLETE"));
+            t.Put(Bytes("nodes/" + job.Id), DemoDocuments.Node(job.Id, cluster, "ACTIVE", Random.Shared));
+        });
 
         // It is careless on purpose. It ignores its token and a refusal, so only the fence stops it after a takeover.
         async Task StepAsync(string step)

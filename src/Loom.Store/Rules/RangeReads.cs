@@ -84,20 +84,21 @@ internal static class RangeReads
     }
 
     /// <summary>
-    /// The first keys of a range in key order, with the numbers that filters and sorts need; limit 0: all.
+    /// The first keys of a range in key order, with the numbers that filters and sorts need; limit 0: all. Keys below the
+    /// query's lowest revision are only counted, so a caller that asks for the news of a long range pays for those alone.
     /// </summary>
-    public static List<ChosenKey> Choose<TState>(RangeQuery query, long limit, TState state)
+    public static (List<ChosenKey> Chosen, long Count) Choose<TState>(RangeQuery query, long limit, TState state)
         where TState : IReadState
     {
         state.Hold(query.Range, query.Revision.Number, limit, ChosenBytes);
-        Chooser walk = new(new(32), query.KeysOnly, limit);
+        Chooser walk = new(new(32), query.KeysOnly, limit, query.MinModRevision.Number);
         state.Visit(query.Range, query.Revision.Number, ref walk);
         if (walk.LacksNumbers)
         {
             Learn(walk.Chosen, state);
         }
 
-        return walk.Chosen;
+        return (walk.Chosen, walk.Count);
     }
 
     /// <summary>Adds the pairs of chosen keys, in their order.</summary>
@@ -193,14 +194,22 @@ internal static class RangeReads
         }
     }
 
-    private struct Chooser(List<ChosenKey> chosen, bool isKeysOnly, long limit) : IKeyVisitor
+    private struct Chooser(List<ChosenKey> chosen, bool isKeysOnly, long limit, long lowestRevision) : IKeyVisitor
     {
         public readonly List<ChosenKey> Chosen => chosen;
+
+        public long Count { get; private set; }
 
         public bool LacksNumbers { get; private set; }
 
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
+            Count++;
+            if (head.At.Main < lowestRevision)
+            {
+                return true;
+            }
+
             LacksNumbers |= !head.IsKnown;
             chosen.Add(new ChosenKey(head, ResponsePage.KeyIfAll(isKeysOnly, key, head)));
             return limit <= 0 || chosen.Count < limit;

@@ -95,9 +95,8 @@ internal static class RangeRule
             : query.Limit + 1;
         bool isByValue = query.SortTarget == SortTarget.Value && order != SortOrder.None;
         RangeQuery reading = isByValue ? query with { KeysOnly = false } : query;
-        List<ChosenKey> chosen = RangeReads.Choose(reading, limit, state);
-        long count =
-            limit > 0 && chosen.Count >= limit ? state.Count(query.Range, query.Revision.Number) : chosen.Count;
+        (List<ChosenKey> chosen, long visited) = RangeReads.Choose(reading, limit, state);
+        long count = limit > 0 && visited >= limit ? state.Count(query.Range, query.Revision.Number) : visited;
         if (isFiltered)
         {
             chosen.RemoveAll(key => !Passes(query, key.Head));

@@ -3,10 +3,11 @@ using Loom.Raft.Platform;
 namespace Loom.Testing.Disk;
 
 /// <summary>Files in memory. A write is durable at once, so a flush has nothing to do. One thread at a time.</summary>
-/// <param name="capacityBytes">What all files together may hold. Beyond it, a file fails to grow as on a full disk.</param>
+/// <param name="capacityBytes">What all files together may hold. Beyond it, a write fails as on a full disk.</param>
 internal sealed class MemoryFileSystem(long capacityBytes) : IFileSystem
 {
     private readonly SortedDictionary<string, MemoryFile> files = new(StringComparer.Ordinal);
+    private long usedBytes;
 
     public bool FileExists(string path) => files.ContainsKey(path);
 
@@ -24,7 +25,7 @@ internal sealed class MemoryFileSystem(long capacityBytes) : IFileSystem
 
     public void Rename(string from, string to) => files[to] = Take(from);
 
-    public void Delete(string path) => Take(path);
+    public void Delete(string path) => Take(path).SetLength(0);
 
     public void FlushDirectory(string path) { }
 
@@ -32,60 +33,92 @@ internal sealed class MemoryFileSystem(long capacityBytes) : IFileSystem
 
     private MemoryFile Take(string path) => files.Remove(path, out MemoryFile? file) ? file : throw Missing(path);
 
-    private void RequireSpace(long bytes)
+    private void Use(long bytes)
     {
-        if (files.Values.Sum(file => file.Length) + bytes > capacityBytes)
+        if (usedBytes + bytes > capacityBytes)
         {
             throw new NoSpaceException("No space left on device (errno 28)");
         }
+
+        usedBytes += bytes;
     }
 
+    /// <summary>
+    /// The log fills a whole page for each write, mostly with zeros. A page is kept without the zeros at its end, so the
+    /// renewals of a lease over many simulated days take little memory.
+    /// </summary>
     private sealed class MemoryFile(MemoryFileSystem disk) : IFile
     {
-        // The start of the file; zeros follow. Most tests write little, and should not pay for a whole segment.
-        private byte[] start = [];
+        private const int PageBytes = 4096;
+
+        private readonly List<byte[]> pages = [];
 
         public long Length { get; private set; }
 
         public int Read(long offset, Span<byte> buffer)
         {
             int count = (int)Math.Clamp(Length - offset, 0, buffer.Length);
-            Span<byte> stored = start.AsSpan((int)Math.Min(offset, start.Length));
-            buffer[..count].Clear();
-            stored[..Math.Min(count, stored.Length)].CopyTo(buffer);
+            Span<byte> page = stackalloc byte[PageBytes];
+            for (int done = 0; done < count; )
+            {
+                (long number, long start) = Math.DivRem(offset + done, PageBytes);
+                int part = Math.Min(count - done, PageBytes - (int)start);
+                Load((int)number, page);
+                page.Slice((int)start, part).CopyTo(buffer[done..]);
+                done += part;
+            }
+
             return count;
         }
 
         public void Write(long offset, ReadOnlySpan<byte> bytes)
         {
-            long end = offset + bytes.Length;
-            Allocate(end);
-            if (end > start.Length)
+            Allocate(offset + bytes.Length);
+            Span<byte> page = stackalloc byte[PageBytes];
+            for (int done = 0; done < bytes.Length; )
             {
-                Array.Resize(ref start, (int)Math.Clamp(2L * start.Length, end, Length));
+                (long number, long start) = Math.DivRem(offset + done, PageBytes);
+                int part = Math.Min(bytes.Length - done, PageBytes - (int)start);
+                Load((int)number, page);
+                bytes.Slice(done, part).CopyTo(page[(int)start..]);
+                Store((int)number, page);
+                done += part;
             }
-
-            bytes.CopyTo(start.AsSpan((int)offset));
         }
 
         public void SetLength(long length)
         {
-            Allocate(length);
-            Array.Resize(ref start, (int)Math.Min(start.Length, length));
+            for (int number = (int)(length / PageBytes); number < pages.Count; number++)
+            {
+                long kept = Math.Clamp(length - ((long)number * PageBytes), 0, pages[number].Length);
+                Store(number, pages[number].AsSpan(0, (int)kept));
+            }
+
             Length = length;
         }
 
-        public void Allocate(long length)
-        {
-            if (length > Length)
-            {
-                disk.RequireSpace(length - Length);
-                Length = length;
-            }
-        }
+        public void Allocate(long length) => Length = Math.Max(Length, length);
 
         public void Flush() { }
 
         public void Dispose() { }
+
+        private void Load(int number, Span<byte> page)
+        {
+            page.Clear();
+            pages.ElementAtOrDefault(number).CopyTo(page);
+        }
+
+        private void Store(int number, ReadOnlySpan<byte> page)
+        {
+            while (pages.Count <= number)
+            {
+                pages.Add([]);
+            }
+
+            ReadOnlySpan<byte> used = page[..(page.LastIndexOfAnyExcept((byte)0) + 1)];
+            disk.Use(used.Length - pages[number].Length);
+            pages[number] = used.ToArray();
+        }
     }
 }

@@ -14,25 +14,19 @@ public sealed class ChildTests
     {
         await using StepQueue queue = new();
         int runs = 0;
-        queue["square"] = async (job, ct) =>
+        queue.Plain("square", async (job, ct) =>
         {
             Interlocked.Increment(ref runs);
             job.SetResult(2 * job.GetPayload<int>());
             await (job.GetPayload<int>() % 100 == 0 ? job.FailAsync("no", retry: false, ct) : Task.CompletedTask);
-        };
-        queue["main"] = async (job, _) =>
+        });
+        queue["main"] = async job =>
         {
             async Task<int> CallAsync(int number)
             {
                 try
                 {
-                    return await job.CallChildAsync<int, int>(
-                        $"{number}",
-                        number,
-                        Of("square"),
-                        queue: "other",
-                        mayFail: true
-                    );
+                    return await job.CallChildAsync<int, int>($"{number}", number, Of("square"), queue: "other");
                 }
                 catch (StepFailedException)
                 {
@@ -57,8 +51,8 @@ public sealed class ChildTests
     [Test]
     public async Task Children_count_for_the_concurrency_key_of_their_parent()
     {
-        await using StepQueue queue = new((job, _) => job.CallChildAsync("vm", 1, Of("vm")));
-        queue["vm"] = (job, _) => queue.Note(job.Info.ConcurrencyKey ?? "none");
+        await using StepQueue queue = new(job => job.CallChildAsync("vm", 1, Of("vm")));
+        queue.Plain("vm", (job, _) => queue.Note(job.Info.ConcurrencyKey ?? "none"));
 
         await queue.BeginAsync(new() { ConcurrencyKey = "tenant" });
 
@@ -68,11 +62,11 @@ public sealed class ChildTests
     [Test]
     public async Task A_child_without_a_result_is_not_read_as_zero()
     {
-        await using StepQueue queue = new((job, _) => job.CallChildAsync<int, decimal>("price", 1, Of("vm")));
-        queue["vm"] = (_, _) => Task.CompletedTask;
+        await using StepQueue queue = new(job => job.CallChildAsync<int, decimal>("price", 1, Of("vm")));
+        queue["vm"] = _ => Task.CompletedTask;
         Assert.That((await queue.BeginAsync()).Error, Does.Contain("Ask for a nullable type"));
 
-        queue["main"] = (job, _) => job.CallChildAsync<int, decimal?>("price", 1, Of("vm"));
+        queue["main"] = job => job.CallChildAsync<int, decimal?>("price", 1, Of("vm"));
         await queue.Jobs.RetryAsync(Id);
 
         Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
@@ -83,18 +77,18 @@ public sealed class ChildTests
     {
         await using StepQueue queue = new();
         bool isBroken = true;
-        queue["child"] = async (job, _) =>
+        queue["child"] = async job =>
         {
             string name = job.GetPayload<string>();
             await queue.Step(job, name, hasUndo: false);
             await job.DelayAsync("pause", FromMinutes(name[0] - 'a'));
             await (name == "b" && isBroken ? queue.Fail(job, "end b") : queue.Step(job, "end " + name, hasUndo: false));
         };
-        queue["main"] = (job, _) =>
+        queue["main"] = job =>
             Task.WhenAll("abc".Select(name => job.CallChildAsync($"{name}", $"{name}", Of("child"))));
-        JobInfo dead = await queue.BeginAsync(advance: FromMinutes(1));
+        JobInfo dead = await queue.BeginAsync(advance: FromMinutes(2));
         Assert.That(dead.Error, Does.StartWith("The child 'b' has failed"));
-        Assert.That((await queue.InfoAsync(Id + "/:c")).State, Is.EqualTo(JobState.Cancelled));
+        Assert.That((await queue.InfoAsync(Id + "/:c")).State, Is.EqualTo(JobState.Done));
         Assert.That((await queue.Jobs.GetStatusAsync()) is { Dead: 1, Cancelled: 0 }, "one failed job is one dead job");
 
         isBroken = false;
@@ -108,15 +102,15 @@ public sealed class ChildTests
     public async Task The_steps_inside_finished_and_open_children_are_undone_before_those_of_the_parent()
     {
         await using StepQueue queue = new();
-        queue["disk"] = (job, _) => queue.Step(job, job.GetPayload<string>()[..^1000] + " disk");
-        queue["vm"] = async (job, _) =>
+        queue["disk"] = job => queue.Step(job, job.GetPayload<string>()[..^1000] + " disk");
+        queue["vm"] = async job =>
         {
             string name = job.GetPayload<string>();
             await queue.Step(job, name);
             await job.CallChildAsync("disk", name + new string('x', 1000), Of("disk"));
             await job.DelayAsync("boot", FromDays(name == "second" ? 99 : 0));
         };
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "network");
             await job.CallChildAsync("1", "first", Of("vm"));
@@ -144,13 +138,13 @@ public sealed class ChildTests
     {
         await using StepQueue queue = new();
         (int undoing, TaskCompletionSource all) = (0, new(TaskCreationOptions.RunContinuationsAsynchronously));
-        queue["vm"] = (job, _) =>
+        queue["vm"] = job =>
             job.StepAsync(
                 "create",
                 _ => Task.CompletedTask,
                 _ => Interlocked.Increment(ref undoing) == 5 && all.TrySetResult() ? all.Task : all.Task
             );
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await Task.WhenAll(
                 Enumerable.Range(0, 5).Select(number => job.CallChildAsync($"{number}", number, Of("vm")))
@@ -162,11 +156,11 @@ public sealed class ChildTests
     }
 
     [Test]
-    public async Task A_failed_undo_of_a_child_holds_up_its_parent_and_one_retry_repeats_it([Values] bool mayFail)
+    public async Task A_failed_undo_of_a_child_holds_up_its_parent_and_one_retry_repeats_it([Values] bool catches)
     {
         await using StepQueue queue = new();
         bool isBroken = true;
-        queue["vm"] = async (job, _) =>
+        queue["vm"] = async job =>
         {
             await job.StepAsync(
                 "vm",
@@ -175,10 +169,14 @@ public sealed class ChildTests
             );
             await queue.Fail(job, "boot");
         };
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "network");
-            await Task.WhenAny(job.CallChildAsync("vm", 1, Of("vm"), mayFail: mayFail));
+            try
+            {
+                await job.CallChildAsync("vm", 1, Of("vm"));
+            }
+            catch (StepFailedException) when (catches) { }
         };
 
         JobInfo dead = await queue.BeginAsync(new() { MaxAttempts = 1 });
@@ -199,12 +197,12 @@ public sealed class ChildTests
     {
         await using StepQueue queue = new();
         bool isBroken = true;
-        queue["order"] = async (job, _) =>
+        queue["order"] = async job =>
         {
             await queue.Step(job, "charge");
             await (isBroken ? queue.Fail(job, "ship") : queue.Step(job, "ship"));
         };
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "mail", hasUndo: false);
             await job.CallChildAsync("order", 1, Of("order"));
@@ -222,12 +220,12 @@ public sealed class ChildTests
     public async Task A_child_with_the_order_key_of_a_job_above_it_is_refused([Values("last", "middle")] string kind)
     {
         await using StepQueue queue = new();
-        queue["middle"] = (job, _) => job.CallChildAsync("vm", 1, Of("last") with { OrderKey = "c7" });
-        queue["main"] = (job, _) =>
-            job.CallChildAsync("vm", 1, Of(kind) with { OrderKey = kind == "last" ? "c7" : null });
+        queue["middle"] = job => job.CallChildAsync("vm", 1, Of("last") with { OrderKey = "c7" });
+        queue["main"] = job => job.CallChildAsync("vm", 1, Of(kind) with { OrderKey = kind == "last" ? "c7" : null });
 
         JobInfo dead = await queue.BeginAsync(new() { OrderKey = "c7", MaxAttempts = 1 });
 
+        dead = kind == "last" ? dead : await queue.InfoAsync(Id + "/:vm");
         Assert.That(dead.Error, Does.Contain("behind which it would wait for ever"));
     }
 
@@ -236,8 +234,8 @@ public sealed class ChildTests
     {
         await using StepQueue queue = new();
         int[] numbers = [.. Enumerable.Range(0, 60)];
-        queue["child"] = (job, _) => queue.Note($"{job.GetPayload<int>()}");
-        queue["main"] = (job, _) =>
+        queue["child"] = job => queue.Note($"{job.GetPayload<int>()}");
+        queue["main"] = job =>
             Task.WhenAll(numbers.Select(one => job.CallChildAsync($"{one}", one, Of("child") with { OrderKey = "k" })));
 
         await queue.BeginAsync();
@@ -246,10 +244,10 @@ public sealed class ChildTests
     }
 
     [Test]
-    public async Task A_worker_that_may_not_write_to_the_parents_queue_leaves_the_child_after_one_run()
+    public async Task A_worker_that_may_not_write_to_the_parents_queue_leaves_the_child_to_another()
     {
-        await using StepQueue queue = new((job, _) => job.CallChildAsync("vm", 1, Of("child"), queue: "other"));
-        queue["child"] = (job, _) => queue.Note("by a worker with all rights");
+        await using StepQueue queue = new(job => job.CallChildAsync("vm", 1, Of("child"), queue: "other"));
+        queue["child"] = job => queue.Note("by a worker with all rights");
         await queue.BeginAsync();
         ILoomAuth auth = queue.Test.Store.Auth;
         await auth.AddUserAsync("root", null);
@@ -264,7 +262,12 @@ public sealed class ChildTests
 
         Task running = narrow.Jobs("other").RunWorkerAsync((_, _) => queue.Note("narrow"), stop.Token);
         await queue.RunAsync();
-        Assert.That((await queue.Test.Store.Jobs("other").GetAsync(Id + "/:vm"))!.Info.Error, Does.Contain("LOOM1066"));
+        Assert.That(
+            (await queue.Test.Store.Jobs("other").GetAsync(Id + "/:vm"))!.Info.State,
+            Is.EqualTo(JobState.Waiting)
+        );
+        await queue.Test.Store.Jobs("other").EnqueueAsync("", Of("child"));
+        await queue.RunAsync();
         queue.Start(queue: "other");
 
         Assert.That(

@@ -33,7 +33,7 @@ internal sealed class DateTests
     public async Task A_job_that_cannot_start_before_its_deadline_dies_without_running([Values(-1, 0, 1)] int hours)
     {
         await using StepQueue queue = new();
-        queue["main"] = (_, _) => queue.Note("ran");
+        queue["main"] = _ => queue.Note("ran");
         JobOptions options = new() { Deadline = Now(queue).AddHours(hours), Delay = FromHours(hours > 0 ? 2 : 0) };
 
         JobInfo job = await queue.BeginAsync(options, FromHours(3));
@@ -47,7 +47,7 @@ internal sealed class DateTests
     [Test]
     public async Task A_retry_before_the_deadline_keeps_the_date()
     {
-        await using StepQueue queue = new((_, _) => throw new IOException());
+        await using StepQueue queue = new(_ => throw new JobFailedException("no"));
         DateTimeOffset deadline = Now(queue).AddHours(2);
         await queue.BeginAsync(new() { Deadline = deadline, MaxAttempts = 1 }, FromHours(1));
 
@@ -73,8 +73,8 @@ internal sealed class DateTests
     {
         await using StepQueue queue = new();
         DateTimeOffset start = Now(queue);
-        queue["child"] = (_, _) => queue.Note($"child after {(Now(queue) - start).Hours} h");
-        queue["main"] = async (job, _) =>
+        queue["child"] = _ => queue.Note($"child after {(Now(queue) - start).Hours} h");
+        queue["main"] = async job =>
         {
             await job.CallChildAsync(
                 "c",
@@ -98,8 +98,8 @@ internal sealed class DateTests
     {
         await using StepQueue queue = new();
         DateTimeOffset start = Now(queue);
-        queue["child"] = (job, _) => job.DelayAsync("long", FromDays(1));
-        queue["main"] = (job, _) =>
+        queue["child"] = job => job.DelayAsync("long", FromDays(1));
+        queue["main"] = job =>
             Task.WhenAll(
                 job.CallChildAsync("c", 1, Of("child") with { Deadline = Now(queue).AddHours(2) }),
                 job.DelayAsync("causes a replay", FromHours(1))
@@ -116,12 +116,12 @@ internal sealed class DateTests
     {
         await using StepQueue queue = new();
         JobOptions late = Of("child") with { Deadline = Now(queue).AddHours(-1) };
-        queue["child"] = (_, _) => queue.Note("ran");
-        queue["main"] = async (job, _) =>
+        queue["child"] = _ => queue.Note("ran");
+        queue["main"] = async job =>
         {
             try
             {
-                await job.CallChildAsync("c", 1, late, mayFail: true);
+                await job.CallChildAsync("c", 1, late);
             }
             catch (StepFailedException failure)
             {

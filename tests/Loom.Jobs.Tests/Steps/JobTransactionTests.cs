@@ -12,7 +12,7 @@ public sealed class JobTransactionTests
     {
         await using StepQueue queue = new();
         string? sent = null;
-        queue["main"] = (job, _) => job.StepAsync("pay", _ =>
+        queue["main"] = job => job.StepAsync("pay", _ =>
             {
                 sent = job.IdempotencyKey;
                 job.CommitWithStep(t => t.Put("payment", job.IdempotencyKey));
@@ -39,7 +39,7 @@ public sealed class JobTransactionTests
     public async Task A_result_that_is_too_large_undoes_nothing_also_if_its_step_commits_records()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "first");
             await job.StepAsync(
@@ -56,7 +56,7 @@ public sealed class JobTransactionTests
 
         JobInfo dead = await queue.BeginAsync(advance: FromMinutes(1));
 
-        Assert.That((dead.State, queue.Notes), Is.EqualTo((JobState.Dead, "first, large")));
+        Assert.That((dead.IsParked, queue.Notes), Is.EqualTo((true, "first, large")));
     }
 
     [Test]
@@ -65,12 +65,12 @@ public sealed class JobTransactionTests
     )
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
-            await job.WaitForSignalAsync<int>("a", FromDays(1));
-            await job.WaitForSignalAsync<int>("b", FromDays(1));
+            await job.WaitForSignalAsync<Purchase>(FromDays(1));
+            await job.WaitForSignalAsync<Purchase>(FromDays(1));
         };
-        queue["next"] = (_, _) => Task.CompletedTask;
+        queue["next"] = _ => Task.CompletedTask;
         queue.Start();
         await (how == "enqueue" ? Task.CompletedTask : queue.EnqueueAsync());
         await queue.Test.RunJobsAsync();
@@ -82,8 +82,8 @@ public sealed class JobTransactionTests
                 queue.Jobs.Enqueue(t, "", Of("main") with { Id = Id });
             }
 
-            queue.Jobs.Signal(t, Id, "a", 1);
-            queue.Jobs.Signal(t, Id, "b", 2);
+            queue.Jobs.Signal(t, Id, new Purchase(1));
+            queue.Jobs.Signal(t, Id, new Purchase(2));
             if (how is "cancel" or "replace")
             {
                 queue.Jobs.Cancel(t, Id);
@@ -100,7 +100,7 @@ public sealed class JobTransactionTests
         Assert.That(queue.Keys, Is.Empty);
     }
 
-    private static Task PayAsync(JobContext job, CancellationToken _) => job.StepAsync("pay", _ =>
+    private static Task PayAsync(WorkflowContext job) => job.StepAsync("pay", _ =>
         {
             job.CommitWithStep(_ => ValueTask.FromException(new IOException("no such account")));
             return Task.CompletedTask;

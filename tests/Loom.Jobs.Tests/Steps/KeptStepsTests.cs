@@ -11,9 +11,7 @@ public sealed class KeptStepsTests
     [Test]
     public async Task A_purge_leaves_a_waiting_job_with_steps_and_its_child()
     {
-        await using StepQueue queue = new(
-            (job, _) => job.CallChildAsync("vm", 1, Of("vm") with { Delay = FromDays(1) })
-        );
+        await using StepQueue queue = new(job => job.CallChildAsync("vm", 1, Of("vm") with { Delay = FromDays(1) }));
         await queue.BeginAsync();
         await queue.EnqueueAsync(new() { Delay = FromDays(1) }, "plain");
 
@@ -27,7 +25,7 @@ public sealed class KeptStepsTests
     {
         await using StepQueue queue = new();
         bool isBroken = true;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await job.StepAsync(
                 "a",
@@ -36,7 +34,7 @@ public sealed class KeptStepsTests
             );
             await queue.Fail(job, "b");
         };
-        queue["next"] = (_, _) => Task.CompletedTask;
+        queue["next"] = _ => Task.CompletedTask;
         await queue.BeginAsync(new() { MaxAttempts = 1 });
         async Task ReplaceAsync() =>
             await queue.Test.Store.CommitAsync(t =>
@@ -60,7 +58,7 @@ public sealed class KeptStepsTests
     {
         await using StepQueue queue = new();
         bool isMended = false;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "network");
             await (
@@ -89,24 +87,27 @@ public sealed class KeptStepsTests
     {
         await using StepQueue queue = new();
         List<string> keys = [];
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "network");
             await job.StepAsync(
                 "vm",
-                ct =>
+                async ct =>
                 {
                     keys.Add(job.IdempotencyKey);
-                    return keys.Count switch
-                    {
-                        1 => blocks && ct.WaitHandle.WaitOne()
-                            ? Task.FromCanceled(ct)
-                            : Task.Delay(Timeout.Infinite, ct),
-                        2 => throw new IOException("busy"),
-                        _ => Task.CompletedTask,
-                    };
+                    await (
+                        keys.Count switch
+                        {
+                            1 => blocks && ct.WaitHandle.WaitOne()
+                                ? Task.FromCanceled(ct)
+                                : Task.Delay(Timeout.Infinite, ct),
+                            2 => throw new IOException("busy"),
+                            _ => Task.CompletedTask,
+                        }
+                    );
+                    return 7;
                 },
-                _ => queue.Note("undo vm")
+                (_, _) => queue.Note("undo vm")
             );
             await queue.Step(job, "dns");
         };
@@ -127,41 +128,34 @@ public sealed class KeptStepsTests
         Assert.That(keys, Is.EqualTo([keys[0], keys[0], keys[0]]));
     }
 
-    [TestCase(false)]
-    [TestCase(true, Category = Tier.Slow)]
-    public async Task A_step_that_cannot_run_again_for_its_undo_is_skipped(bool addsStep)
+    [Test]
+    public async Task A_step_that_cannot_run_again_for_its_undo_is_skipped()
     {
         await using StepQueue queue = new();
-        bool isNew = false;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "network");
-            int size = isNew ? await job.StepAsync("size", _ => Task.FromResult(3)) : 3;
             await job.StepAsync(
                 "vm",
-                _ => queue.Note($"vm {size}").ContinueWith(_ => new byte[3 << 20], TaskScheduler.Default),
+                _ => queue.Note("vm 3").ContinueWith(_ => new byte[3 << 20], TaskScheduler.Default),
                 (_, _) => queue.Note("undo vm")
             );
         };
         await queue.BeginAsync();
-        isNew = addsStep;
         await queue.Jobs.CancelAsync(Id);
         await queue.EndAsync();
 
         Assert.That(await queue.Jobs.SkipFailedUndoAsync(Id));
 
         Assert.That((await queue.EndAsync()).Info.State, Is.EqualTo(JobState.Cancelled));
-        Assert.That(
-            queue.Notes,
-            Is.EqualTo(addsStep ? "network, vm 3, undo network" : "network, vm 3, vm 3, undo network")
-        );
+        Assert.That(queue.Notes, Is.EqualTo("network, vm 3, vm 3, undo network"));
     }
 
     [Test]
     public async Task A_job_whose_only_step_was_undone_by_hand_begins_anew()
     {
-        await using StepQueue queue = new(
-            (job, _) => job.StepAsync("vm", _ => Task.FromResult(new byte[3 << 20]), (_, _) => Task.CompletedTask)
+        await using StepQueue queue = new(job =>
+            job.StepAsync("vm", _ => Task.FromResult(new byte[3 << 20]), (_, _) => Task.CompletedTask)
         );
         await queue.BeginAsync();
         await queue.Jobs.CancelAsync(Id);
@@ -175,10 +169,10 @@ public sealed class KeptStepsTests
     [Test]
     public async Task A_step_that_returns_a_task_goes_on_when_it_awaits_it()
     {
-        await using StepQueue queue = new((job, _) => job.StepAsync("price", _ => Task.FromResult(Task.FromResult(7))));
+        await using StepQueue queue = new(job => job.StepAsync("price", _ => Task.FromResult(Task.FromResult(7))));
         Assert.That((await queue.BeginAsync()).Error, Does.Contain("Await it, and give its result"));
 
-        queue["main"] = (job, _) => job.StepAsync("price", _ => Task.FromResult(7));
+        queue["main"] = job => job.StepAsync("price", _ => Task.FromResult(7));
         await queue.Jobs.RetryAsync(Id);
 
         Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
@@ -189,7 +183,7 @@ public sealed class KeptStepsTests
     {
         await using StepQueue queue = new();
         bool throws = false;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await (throws ? throw new IOException("no settings") : queue.Step(job, "charge"));
             await job.DelayAsync("pause", FromDays(1));
@@ -197,7 +191,10 @@ public sealed class KeptStepsTests
         await queue.BeginAsync(new() { MaxAttempts = 1 });
         throws = true;
         await queue.Jobs.CancelAsync(Id);
-        Assert.That((await queue.RunAsync()).Error, Does.Contain("Mend what the handler has thrown: no settings"));
+        Assert.That(
+            (await queue.RunAsync()).Error,
+            Does.Contain("has thrown outside of a step").And.Contain("no settings")
+        );
 
         throws = false;
         await queue.Jobs.RetryAsync(Id);
@@ -211,14 +208,12 @@ public sealed class KeptStepsTests
     [Test]
     public async Task A_skip_is_only_for_the_undo_that_the_error_names()
     {
-        await using StepQueue queue = new(
-            async (job, _) =>
-            {
-                await Task.WhenAll(job.CallChildAsync("a", 1, Of("vm")), job.CallChildAsync("b", 1, Of("vm")));
-                await job.DelayAsync("pause", FromDays(1));
-            }
-        );
-        queue["vm"] = (job, _) => job.StepAsync("vm", _ => Task.CompletedTask, _ => throw new IOException("locked"));
+        await using StepQueue queue = new(async job =>
+        {
+            await Task.WhenAll(job.CallChildAsync("a", 1, Of("vm")), job.CallChildAsync("b", 1, Of("vm")));
+            await job.DelayAsync("pause", FromDays(1));
+        });
+        queue["vm"] = job => job.StepAsync("vm", _ => Task.CompletedTask, _ => throw new IOException("locked"));
         await queue.BeginAsync(new() { MaxAttempts = 1 });
         await queue.Jobs.CancelAsync(Id);
         List<bool> namesA = [];
@@ -233,53 +228,12 @@ public sealed class KeptStepsTests
     }
 
     [Test]
-    public async Task An_undo_gives_no_default_to_a_branch_that_the_job_has_not_passed()
-    {
-        await using StepQueue queue = new();
-        TaskCompletionSource runs = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        TaskCompletionSource ends = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        queue["main"] = async (job, ct) =>
-        {
-            await Task.WhenAll(ApproveAsync(), BuildAsync());
-
-            async Task ApproveAsync()
-            {
-                await job.StepAsync("ask", _ => ends.Task);
-                await queue.Note($"approved: {await job.WaitForSignalAsync<string>("approve", FromDays(1))}");
-            }
-
-            async Task BuildAsync()
-            {
-                await Task.Delay(30, ct);
-                await job.StepAsync(
-                    "vm",
-                    _ =>
-                        Task.FromResult(runs.TrySetResult())
-                            .ContinueWith(_ => ends.Task, TaskScheduler.Default)
-                            .Unwrap(),
-                    _ => queue.Note("undo vm")
-                );
-            }
-        };
-        queue.Start(options => options.DrainTimeout = Wait.Timeout);
-        await queue.EnqueueAsync();
-        await runs.Task.WaitAsync(Wait.Timeout);
-
-        await queue.Jobs.CancelAsync(Id);
-        await Wait.UntilAsync(async () => (await queue.InfoAsync()).EndsAs is not null);
-        ends.SetResult();
-
-        await queue.EndAsync();
-        Assert.That(queue.Notes, Is.EqualTo("undo vm"));
-    }
-
-    [Test]
     public async Task An_undo_that_this_version_lacks_fails_and_can_be_skipped([Values] bool isInChild)
     {
         await using StepQueue queue = new();
         bool hasUndo = true;
-        queue["vm"] = (job, _) => queue.Step(job, "vm", hasUndo);
-        queue["main"] = async (job, _) =>
+        queue["vm"] = job => queue.Step(job, "vm", hasUndo);
+        queue["main"] = async job =>
         {
             await queue.Step(job, "network");
             await (isInChild ? job.CallChildAsync("vm", 1, Of("vm")) : queue.Step(job, "vm", hasUndo));
@@ -290,7 +244,7 @@ public sealed class KeptStepsTests
 
         hasUndo = false;
         await queue.Jobs.CancelAsync(Id);
-        Assert.That((await queue.RunAsync()).Error, Does.Contain("has no undo in this version").And.Contain("skip it"));
+        Assert.That((await queue.RunAsync()).Error, Does.Contain("has no undo for the step").And.Contain("skip it"));
         await queue.Jobs.RetryAsync(Id);
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "network, vm")));
 
@@ -301,47 +255,6 @@ public sealed class KeptStepsTests
         );
     }
 
-    [TestCase("branch", Category = Tier.Slow)]
-    [TestCase("failure", Category = Tier.Slow)]
-    [TestCase("wait", Category = Tier.Slow)]
-    public async Task An_undo_passes_what_a_new_version_has_added_before_its_step(string added)
-    {
-        await using StepQueue queue = new();
-        bool isNew = false;
-        queue["main"] = async (job, _) =>
-        {
-            await Task.WhenAll(VmAsync(), DnsAsync());
-            await job.WaitForSignalAsync<bool>("approve", FromDays(9));
-            await queue.Note("approved");
-
-            async Task VmAsync()
-            {
-                await (
-                    !isNew ? Task.CompletedTask
-                    : added == "failure" ? job.StepAsync("check", ct => job.FailAsync("no", retry: false, ct))
-                    : job.DelayAsync("new", FromDays(9))
-                );
-                await (isNew ? queue.Step(job, "newer") : Task.CompletedTask);
-                await queue.Step(job, "vm");
-            }
-
-            async Task DnsAsync()
-            {
-                await job.DelayAsync("later", FromHours(1));
-                await queue.Step(job, "dns", hasUndo: false);
-            }
-        };
-        await queue.BeginAsync(advance: FromHours(1));
-
-        isNew = true;
-        _ = added == "branch" || await queue.Jobs.RetryAsync(Id);
-        await queue.RunAsync();
-        await queue.Jobs.CancelAsync(Id);
-
-        Assert.That((await queue.EndAsync()).Info.IsUndone);
-        Assert.That(queue.Notes, Is.EqualTo("vm, dns, undo vm"));
-    }
-
     [Test]
     public async Task A_child_has_the_same_idempotency_key_in_a_copy_of_the_store()
     {
@@ -349,8 +262,8 @@ public sealed class KeptStepsTests
         IReadOnlyList<KeyValue> backup = [];
         for (int copy = 0; copy < notes.Length; copy++)
         {
-            await using StepQueue queue = new((job, _) => job.CallChildAsync("vm", 1, Of("vm")));
-            queue["vm"] = (job, _) => queue.Note(job.IdempotencyKey);
+            await using StepQueue queue = new(job => job.CallChildAsync("vm", 1, Of("vm")));
+            queue["vm"] = job => job.StepAsync("create", _ => queue.Note(job.IdempotencyKey));
             if (copy == 0)
             {
                 await queue.EnqueueAsync();
@@ -371,13 +284,10 @@ public sealed class KeptStepsTests
     }
 
     [Test]
-    public async Task A_result_of_the_job_that_cannot_be_stored_undoes_nothing(
-        [Values] bool isLarge,
-        [Values] bool completes
-    )
+    public async Task A_result_of_the_job_that_cannot_be_stored_undoes_nothing([Values] bool isLarge)
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, ct) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "charge");
             if (isLarge)
@@ -388,20 +298,18 @@ public sealed class KeptStepsTests
             {
                 job.SetResult(new Stack<int>([1, 2]));
             }
-
-            await (completes ? job.CompleteAsync(ct) : Task.CompletedTask);
         };
 
         JobInfo dead = await queue.BeginAsync(advance: FromDays(3));
 
-        Assert.That((dead.State, dead.Attempts, queue.Notes), Is.EqualTo((JobState.Dead, 1, "charge")));
+        Assert.That((dead.IsParked, queue.Notes), Is.EqualTo((true, "charge")));
     }
 
     [Test]
     public async Task A_step_whose_entry_cannot_be_read_does_not_run_again()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "charge");
             await job.DelayAsync("pause", FromDays(1));
@@ -423,21 +331,23 @@ public sealed class KeptStepsTests
     [Test]
     public async Task A_child_waits_until_that_of_another_parent_has_left_its_id()
     {
-        await using StepQueue queue = new((job, _) => job.CallChildAsync("vm", 1, Of("vm"), queue: "machines"));
-        queue["vm"] = async (job, _) =>
+        await using StepQueue queue = new(job =>
+            job.CallChildAsync("vm", job.GetPayload<string>(), Of("vm"), queue: "machines")
+        );
+        queue["vm"] = async job =>
         {
             await job.DelayAsync("boot", FromMinutes(1));
-            await queue.Step(job, "of " + job.Info.ParentQueue);
+            await queue.Step(job, "of " + job.GetPayload<string>());
         };
         queue.Start(queue: "machines");
         queue.Start(queue: "other");
         await queue.BeginAsync();
 
-        await queue.Test.Store.Jobs("other").EnqueueAsync(1, Of("main") with { Id = Id });
+        await queue.Test.Store.Jobs("other").EnqueueAsync("other", Of("main") with { Id = Id });
         await queue.Test.RunJobsAsync(FromMinutes(10));
 
         JobInfo second = (await queue.Test.Store.Jobs("other").GetAsync(Id))!.Info;
-        Assert.That((second.State, queue.Notes), Is.EqualTo((JobState.Done, "of q, of other")));
-        Assert.That(second.Error, Does.Contain("of another parent"));
+        Assert.That((second.State, queue.Notes), Is.EqualTo((JobState.Done, "of payload, of other")));
+        Assert.That(second.Failures[0].Error, Does.Contain("of another parent"));
     }
 }

@@ -44,6 +44,7 @@ public sealed class RandomHandlerTests
         private readonly ConcurrentDictionary<string, StepQueue.Worker> workers = [];
         private readonly ConcurrentBag<string> faults = [];
         private readonly HashSet<string> sent = [];
+        private readonly AsyncLocal<string?> workerName = new();
         private StepQueue queue = null!;
         private Task<bool> cancelled = Task.FromResult(false);
         private int points;
@@ -54,9 +55,10 @@ public sealed class RandomHandlerTests
         {
             await using (queue = new StepQueue())
             {
-                queue["main"] = async (job, _) =>
+                queue.Claimed = job => workerName.Value = job.Info.Worker;
+                queue["main"] = async job =>
                 {
-                    Point(job);
+                    Point();
                     job.SetResult(await InRowAsync(job, parts[job.GetPayload<string>()]));
                 };
                 StartWorker();
@@ -90,7 +92,7 @@ public sealed class RandomHandlerTests
                     try
                     {
                         // Each is sent once. So a job that has lost one never ends.
-                        await queue.Jobs.SignalAsync(signal.Job, signal.Name, "value of " + signal.Name);
+                        await queue.Jobs.SignalAsync(signal.Job, new Approval("a signal"));
                         sent.Add(signal.Name);
                     }
                     catch (LoomException refusal) when (refusal.Code == LoomErrorCode.SignalRefused) { }
@@ -145,8 +147,11 @@ public sealed class RandomHandlerTests
             }
         }
 
-        private void Point(JobContext job)
+        private void Point()
         {
+            // These are the test's calls, which must not go on in the workflow's scheduler.
+            SynchronizationContext? own = SynchronizationContext.Current;
+            SynchronizationContext.SetSynchronizationContext(null);
             int point = Interlocked.Increment(ref points) - 1;
             if (point == cancel)
             {
@@ -156,23 +161,25 @@ public sealed class RandomHandlerTests
             if (kills.Contains(point))
             {
                 StartWorker();
-                workers[job.Info.Worker!].Kill();
+                workers[workerName.Value!].Kill();
             }
+
+            SynchronizationContext.SetSynchronizationContext(own);
         }
 
-        private async Task<string> InRowAsync(JobContext job, RandomHandler row)
+        private async Task<string> InRowAsync(WorkflowContext job, RandomHandler row)
         {
             string all = "";
             foreach (RandomHandler part in row.Parts)
             {
                 all += await RunAsync(job, part);
-                Point(job);
+                Point();
             }
 
             return all;
         }
 
-        private async Task<string> RunAsync(JobContext job, RandomHandler part)
+        private async Task<string> RunAsync(WorkflowContext job, RandomHandler part)
         {
             switch (part.Kind)
             {
@@ -184,11 +191,11 @@ public sealed class RandomHandlerTests
                     await job.DelayAsync(part.Name, FromSeconds(15));
                     return "";
                 case "signal":
-                    return await job.WaitForSignalAsync<string>(part.Name, FromDays(1));
+                    return (await job.WaitForSignalAsync<Approval>(FromDays(1))).By;
                 case "timeout":
                     try
                     {
-                        return await job.WaitForSignalAsync<string>(part.Name, FromSeconds(15));
+                        return (await job.WaitForSignalAsync<Withdrawal>(FromSeconds(15))).By;
                     }
                     catch (StepFailedException)
                     {
@@ -198,14 +205,9 @@ public sealed class RandomHandlerTests
                 case "child":
                     try
                     {
-                        return await job.CallChildAsync<string, string>(
-                            part.Name,
-                            part.Name,
-                            StepQueue.Of("main"),
-                            mayFail: part.IsSpecial
-                        );
+                        return await job.CallChildAsync<string, string>(part.Name, part.Name, StepQueue.Of("main"));
                     }
-                    catch (StepFailedException)
+                    catch (StepFailedException) when (part.IsSpecial)
                     {
                         return "it failed;";
                     }
@@ -220,18 +222,18 @@ public sealed class RandomHandlerTests
             }
         }
 
-        private Task<string> WorkAsync(JobContext job, RandomHandler step, string what)
+        private Task<string> WorkAsync(WorkflowContext job, RandomHandler step, string what)
         {
             string key = $"{what}/{step.Name}";
             if (
                 queue.Test.Store.Get(Encoding.UTF8.GetBytes(key)) is not null
-                && !workers[job.Info.Worker!].Stop.IsCancellationRequested
+                && !workers[workerName.Value!].Stop.IsCancellationRequested
             )
             {
                 faults.Add($"{key} runs after it was recorded");
             }
 
-            Point(job);
+            Point();
             job.CommitWithStep(t => t.Put(key, 1));
             return
                 step.Kind == "fails" || (step.Kind == "flaky" && tries.AddOrUpdate(key, 1, (_, count) => count + 1) < 3)

@@ -1,11 +1,12 @@
+using System.Collections.Concurrent;
 using Loom.Store.Tests;
-using Loom.TestSupport;
+using Microsoft.Extensions.Logging;
 using NUnit.Framework;
 using static System.TimeSpan;
 
 namespace Loom.Jobs.Tests.Steps;
 
-/// <summary>Goal: each run of a handler takes the same way, or the log says that it has not.</summary>
+/// <summary>Goal: each replay of a workflow takes the same way, and sees the same values.</summary>
 public sealed class ReplayTests
 {
     [Test]
@@ -13,90 +14,117 @@ public sealed class ReplayTests
     {
         await using StepQueue queue = new();
         TaskCompletionSource decided = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             Task slow = job.StepAsync("a slow one", _ => decided.Task);
             Task fast = job.StepAsync("fast", _ => Task.CompletedTask);
-            Task signal = job.WaitForSignalAsync<int>("a late signal", FromDays(9));
+            Task signal = job.WaitForSignalAsync<Approval>(FromDays(9));
             await queue.Note(await Task.WhenAny(signal, slow, fast) == fast ? "fast" : "other");
             decided.TrySetResult();
             await job.DelayAsync("pause", FromDays(1));
         };
 
         await queue.BeginAsync();
-        await queue.Jobs.SignalAsync(StepQueue.Id, "a late signal", 1);
+        await queue.Jobs.SignalAsync(StepQueue.Id, new Approval("late"));
         await queue.RunAsync(FromDays(1));
 
         Assert.That((queue.Notes, (await queue.InfoAsync()).State), Is.EqualTo(("fast, fast, fast", JobState.Done)));
     }
 
     [Test]
-    public async Task A_race_keeps_its_winner_although_the_handler_awaits_something_else_before_it(
-        [Values] bool isCancelled
-    )
+    public async Task The_time_and_the_ids_of_a_job_are_the_same_in_each_replay_and_its_log_lines_come_once()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, ct) =>
+        queue.Test.KillsWorkerAfterEachStep = true;
+        HashSet<string> seen = [];
+        queue["main"] = async job =>
         {
-            Task approval = job.WaitForSignalAsync<bool>("approve", FromDays(9));
-            Task timer = job.DelayAsync("timer", FromDays(1));
-            await Task.Delay(50, ct);
-            await queue.Step(job, await Task.WhenAny(approval, timer) == approval ? "ship" : "escalate");
-            await job.DelayAsync("close", FromDays(2));
+            DateTimeOffset end = job.UtcNow.AddHours(3);
+            for (int i = 0; job.UtcNow < end; i++)
+            {
+                seen.Add($"{i} {job.UtcNow:O} {job.NewGuid($"poll/{i}")}");
+                job.Logger.Log(LogLevel.Warning, default, $"poll {i}", null, static (text, _) => text);
+                await queue.Step(job, $"poll/{i}");
+                await job.DelayAsync($"pause/{i}", FromHours(1));
+            }
         };
-        await queue.BeginAsync(advance: FromDays(1));
-        await Wait.UntilAsync(async () =>
-            (await queue.RunAsync()).WaitDescription is not null && queue.Notes == "escalate"
-        );
-
-        await queue.Jobs.SignalAsync(StepQueue.Id, "approve", true);
-        await queue.Test.RunJobsAsync();
-        Assert.That(!isCancelled || await queue.Jobs.CancelAsync(StepQueue.Id));
-        await Wait.UntilAsync(async () => (await queue.RunAsync(FromDays(1))).EndedAt is not null);
-
-        Assert.That(queue.Notes, Is.EqualTo(isCancelled ? "escalate, undo escalate" : "escalate"));
-    }
-
-    [Test]
-    public async Task A_race_keeps_its_winner_although_the_handler_asks_for_the_winner_late([Values] bool isEarly)
-    {
-        await using StepQueue queue = new();
-        queue["main"] = async (job, ct) =>
-        {
-            Task limit = job.DelayAsync("limit", FromDays(1));
-            await Task.Delay(20, ct);
-            Task approval = job.WaitForSignalAsync<bool>("approve", FromDays(9));
-            await queue.Step(job, await Task.WhenAny(approval, limit) == approval ? "ship" : "refund");
-            await job.DelayAsync("close", FromDays(2));
-        };
-        await queue.EnqueueAsync();
-        await (isEarly ? queue.Jobs.SignalAsync(StepQueue.Id, "approve", true) : Task.CompletedTask);
-        queue.Start();
-        await Wait.UntilAsync(async () => (await queue.Jobs.ListStepsAsync(StepQueue.Id)).Count >= 2);
-        await queue.Jobs.SignalAsync(StepQueue.Id, "approve", true);
-        await queue.RunAsync(FromSeconds(1));
-        await Wait.UntilAsync(async () => (await queue.RunAsync()).WaitDescription?.Contains("close") == true);
-
-        await Wait.UntilAsync(async () => (await queue.RunAsync(FromDays(1))).EndedAt is not null);
-
-        Assert.That(queue.Notes, Is.EqualTo("ship"));
-    }
-
-    [Test]
-    public async Task A_handler_that_passes_over_a_recorded_step_is_logged([Values] bool isRandom)
-    {
-        await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
-        {
-            await queue.Step(job, isRandom ? $"charge {Guid.NewGuid()}" : "charge");
-            await job.DelayAsync("pause", FromDays(1));
-        };
-        using RecordedLog log = new(Microsoft.Extensions.Logging.LogLevel.Warning);
+        using RecordedLog log = new(LogLevel.Warning);
         queue.Start(options => options.LoggerFactory = log);
         await queue.EnqueueAsync();
 
-        await queue.RunAsync(FromDays(1));
+        Assert.That((await queue.RunAsync(FromHours(3))).State, Is.EqualTo(JobState.Done));
+        Assert.That(seen.Select(one => one.Split(' ')[2]), Is.Unique.And.Exactly(3).Items);
+        Assert.That(log.Lines.Count(line => line.Contains("poll ", StringComparison.Ordinal)), Is.EqualTo(3));
+    }
 
-        Assert.That(log.Lines.Count(line => line.Contains("without the step 'charge")), Is.EqualTo(isRandom ? 1 : 0));
+    [Test]
+    public async Task Branches_may_share_a_task_yield_and_throttle_each_other([Values] bool keepsContext)
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            using SemaphoreSlim two = new(2);
+            Task first = queue.Step(job, "first");
+            await Task.WhenAll(Enumerable.Range(0, keepsContext ? 4 : 1).Select(BranchAsync))
+                .ConfigureAwait(keepsContext);
+
+            async Task BranchAsync(int number)
+            {
+                await Task.Yield();
+                await two.WaitAsync();
+                await first.ConfigureAwait(keepsContext);
+                await job.DelayAsync($"pause/{number}", FromHours(1)).ConfigureAwait(keepsContext);
+                two.Release();
+            }
+        };
+
+        JobInfo done = await queue.BeginAsync(advance: FromHours(keepsContext ? 2 : 1));
+        Assert.That((done.State, done.Error), Is.EqualTo((JobState.Done, (string?)null)));
+    }
+
+    [Test]
+    public async Task A_long_workflow_is_not_replayed_for_each_child([Values(1, 2)] int workers)
+    {
+        await using StepQueue queue = new();
+        int starts = 0;
+        queue.Plain("child", (_, _) => Task.CompletedTask);
+        queue["main"] = async job =>
+        {
+            Interlocked.Increment(ref starts);
+            await Task.WhenAll(
+                Enumerable
+                    .Range(1, 100)
+                    .Select(i => job.CallChildAsync($"{i}", i, StepQueue.Of("child") with { Delay = FromHours(i) }))
+            );
+        };
+        Enumerable.Range(1, workers - 1).ToList().ForEach(_ => queue.Start());
+
+        Assert.That((await queue.BeginAsync(advance: FromHours(100))).State, Is.EqualTo(JobState.Done));
+        Assert.That(starts, Is.AtMost(workers));
+    }
+
+    [Test]
+    public async Task No_more_steps_of_a_job_run_at_once_than_its_worker_runs_jobs()
+    {
+        await using StepQueue queue = new();
+        int running = 0;
+        ConcurrentBag<int> counts = [];
+        queue["main"] = job =>
+            Task.WhenAll(
+                Enumerable
+                    .Range(0, 100)
+                    .Select(i => job.StepAsync($"{i}", async _ =>
+                        {
+                            counts.Add(Interlocked.Increment(ref running));
+                            await queue.Test.Store.PutAsync($"{i}", i, CancellationToken.None);
+                            await Task.Yield();
+                            Interlocked.Decrement(ref running);
+                        }))
+            );
+        queue.Start(options => options.MaxConcurrency = 1);
+        await queue.EnqueueAsync();
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+        Assert.That(counts, Has.Count.EqualTo(100).And.All.EqualTo(1));
     }
 }

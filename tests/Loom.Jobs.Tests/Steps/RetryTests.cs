@@ -12,7 +12,7 @@ public sealed class RetryTests
     {
         await using StepQueue queue = new();
         bool isBroken = true;
-        queue["child"] = async (job, _) =>
+        queue["child"] = async job =>
         {
             await job.StepAsync(
                 "vm",
@@ -22,7 +22,7 @@ public sealed class RetryTests
             );
             await (isBroken ? queue.Fail(job, "boot") : queue.Step(job, "boot"));
         };
-        queue["main"] = (job, _) => job.CallChildAsync("a", "", Of("child") with { OrderKey = "rack" });
+        queue["main"] = job => job.CallChildAsync("a", "", Of("child") with { OrderKey = "rack" });
         Assert.That((await queue.BeginAsync()).EndsAs, Is.EqualTo(JobState.Dead));
         isBroken = false;
         await queue.Jobs.RetryAsync(Id);
@@ -39,12 +39,12 @@ public sealed class RetryTests
     public async Task A_retry_of_a_job_that_waits_does_not_take_back_a_later_cancel_of_its_child()
     {
         await using StepQueue queue = new();
-        queue["child"] = async (job, _) =>
+        queue["child"] = async job =>
         {
             await queue.Step(job, "charge");
             await job.DelayAsync("pause", FromDays(1));
         };
-        queue["main"] = (job, _) => job.CallChildAsync("a", "", Of("child"));
+        queue["main"] = job => job.CallChildAsync("a", "", Of("child"));
         await queue.BeginAsync();
         await queue.Jobs.RetryAsync(Id);
         await queue.RunAsync();
@@ -57,20 +57,16 @@ public sealed class RetryTests
     [Test]
     public async Task A_retry_waits_again_for_all_signals_that_have_timed_out_side_by_side()
     {
-        await using StepQueue queue = new(
-            (job, _) =>
-                Task.WhenAll(
-                    job.WaitForSignalAsync<bool>("ann", FromDays(1)),
-                    job.WaitForSignalAsync<bool>("bob", FromDays(2))
-                )
+        await using StepQueue queue = new(job =>
+            Task.WhenAll(job.WaitForSignalAsync<Approval>(FromDays(1)), job.WaitForSignalAsync<Approval>(FromDays(2)))
         );
         Assert.That((await queue.BeginAsync(advance: FromDays(3))).State, Is.EqualTo(JobState.Dead));
 
         await queue.Jobs.RetryAsync(Id);
 
         Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Waiting));
-        await queue.Jobs.SignalAsync(Id, "ann", true);
-        await queue.Jobs.SignalAsync(Id, "bob", true);
+        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
+        await queue.Jobs.SignalAsync(Id, new Approval("bob"));
         Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
     }
 }

@@ -14,13 +14,14 @@ internal sealed class StepQueue : IAsyncDisposable
     private readonly ConcurrentQueue<string> notes = [];
     private readonly List<Worker> workers = [];
 
-    public StepQueue(Func<JobContext, CancellationToken, Task>? handler = null)
+    public StepQueue(Func<WorkflowContext, Task>? workflow = null, LoomOptions? options = null)
     {
+        Test = new LoomTestStore(options);
         Jobs = Test.Store.Jobs("q");
-        handlers["main"] = handler ?? ((_, _) => Task.CompletedTask);
+        this["main"] = workflow ?? (_ => Task.CompletedTask);
     }
 
-    public LoomTestStore Test { get; } = new();
+    public LoomTestStore Test { get; }
 
     public JobQueue Jobs { get; }
 
@@ -36,10 +37,21 @@ internal sealed class StepQueue : IAsyncDisposable
                 .Where(key => !key.Contains("/live/worker/", StringComparison.Ordinal)),
         ];
 
-    public Func<JobContext, CancellationToken, Task> this[string kind]
+    /// <summary>The version that all workflows have from now on.</summary>
+    public int Version { get; set; } = 1;
+
+    public HashSet<string> Broken { get; } = [];
+
+    /// <summary>Hears of each claim, before its handler runs.</summary>
+    public Action<JobContext>? Claimed { get; set; }
+
+    public Func<WorkflowContext, Task> this[string kind]
     {
-        set => handlers[kind] = value;
+        set => handlers[kind] = (job, _) => job.RunWorkflowAsync(value, Version);
     }
+
+    /// <summary>Sets a handler that is no workflow.</summary>
+    public void Plain(string kind, Func<JobContext, CancellationToken, Task> handler) => handlers[kind] = handler;
 
     public static JobOptions Of(string kind) => new() { Kind = kind };
 
@@ -50,10 +62,10 @@ internal sealed class StepQueue : IAsyncDisposable
     }
 
     /// <summary>A step that notes its name, and its undo.</summary>
-    public Task Step(JobContext job, string name, bool hasUndo = true) =>
+    public Task Step(WorkflowContext job, string name, bool hasUndo = true) =>
         job.StepAsync(name, _ => Note(name), hasUndo ? _ => Note("undo " + name) : null);
 
-    public Task Fail(JobContext job, string name) =>
+    public Task Fail(WorkflowContext job, string name) =>
         job.StepAsync(
             name,
             async _ =>
@@ -64,14 +76,18 @@ internal sealed class StepQueue : IAsyncDisposable
             options: new() { MaxAttempts = 1 }
         );
 
+    /// <summary>A step with one attempt that notes its name. It and its undo fail while their notes are in <see cref="Broken"/>.</summary>
+    public Task Fragile(WorkflowContext job, string name, bool hasUndo = false) =>
+        job.StepAsync(name, _ => Try(name), hasUndo ? _ => Try("undo " + name) : null, new() { MaxAttempts = 1 });
+
+    private Task Try(string note) => Broken.Contains(note) ? throw new IOException(note + " is broken") : Note(note);
+
     public Worker Start(Action<JobWorkerOptions>? configure = null, string queue = "q")
     {
         JobWorkerOptions options = new();
         configure?.Invoke(options);
         (LoomTestProcess process, CancellationTokenSource stop) = (Test.StartProcess(), new());
-        Task running = process
-            .Store.Jobs(queue)
-            .RunWorkerAsync((job, ct) => handlers[job.Info.Kind!](job, ct), options, stop.Token);
+        Task running = process.Store.Jobs(queue).RunWorkerAsync(HandleAsync, options, stop.Token);
         lock (workers)
         {
             workers.Add(new(process, stop, running));
@@ -105,6 +121,12 @@ internal sealed class StepQueue : IAsyncDisposable
     {
         await Task.WhenAll(workers.Select(worker => worker.StopAsync()));
         await Test.DisposeAsync();
+    }
+
+    private Task HandleAsync(JobContext job, CancellationToken ct)
+    {
+        Claimed?.Invoke(job);
+        return handlers[job.Info.Kind!](job, ct);
     }
 
     internal sealed record Worker(LoomTestProcess Process, CancellationTokenSource Stop, Task Running)

@@ -27,7 +27,7 @@ public sealed class StepResponseTests
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         JobQueue jobs = new(store, "q");
         await jobs.EnqueueAsync("", Of("main") with { Id = Id });
-        await jobs.SignalAsync(Id, "go", true);
+        await jobs.SignalAsync(Id, new Approval("ann"));
         (int writes, ConcurrentQueue<string> ran) = (0, []);
         RaftException lost = new(RaftErrorCode.DeadlineExceeded, "lost", WriteOutcome.Unknown);
         node.Fault = isWrite =>
@@ -38,7 +38,7 @@ public sealed class StepResponseTests
         };
         node.LostResponse = () => writes == place && fault == "applied" ? lost : null;
 
-        Task Work(JobContext job, string name)
+        Task Work(WorkflowContext job, string name)
         {
             ran.Enqueue(name);
             if (!name.EndsWith("plain", StringComparison.Ordinal))
@@ -49,22 +49,26 @@ public sealed class StepResponseTests
             return Task.CompletedTask;
         }
 
-        Task Step(JobContext job, string name) =>
+        Task Step(WorkflowContext job, string name) =>
             job.StepAsync(name, _ => Work(job, name), _ => Work(job, "undo " + name));
-        async Task HandleAsync(JobContext job, CancellationToken ct)
+        async Task HandleAsync(WorkflowContext job)
         {
             string name = job.GetPayload<string>();
             await Task.WhenAll(Step(job, name + "1"), Step(job, name + "plain"));
             if (job.Id == Id)
             {
-                await job.WaitForSignalAsync<bool>("go", TimeSpan.FromDays(1));
+                await job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(1));
                 await Task.WhenAll(job.CallChildAsync("a", "a", Of("main")), job.CallChildAsync("b", "b", Of("main")));
-                await job.FailAsync("no", retry: false, ct);
+                throw new JobFailedException("no");
             }
         }
 
         using CancellationTokenSource stop = new();
-        Task worker = jobs.RunWorkerAsync(HandleAsync, new() { LeaseTimeToLive = TimeSpan.FromHours(1) }, stop.Token);
+        Task worker = jobs.RunWorkerAsync(
+            (job, _) => job.RunWorkflowAsync(HandleAsync),
+            new() { LeaseTimeToLive = TimeSpan.FromHours(1) },
+            stop.Token
+        );
         JobInfo end = (await jobs.WaitForCompletionAsync(Id).WaitAsync(Wait.Timeout))!.Info;
         await stop.CancelAsync();
         await worker;

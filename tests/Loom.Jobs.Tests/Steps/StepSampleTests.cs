@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Loom.Testing;
-using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using NUnit.Framework;
@@ -29,7 +28,7 @@ internal sealed class StepSampleTests
             await store.CommitAsync(t =>
             {
                 t.Put("approvals/c7", "ann");
-                jobs.Signal(t, "c7", "approve", new Approval(By: "ann"));
+                jobs.Signal(t, "c7", new Approval(By: "ann"));
             });
             // end
         }
@@ -38,7 +37,7 @@ internal sealed class StepSampleTests
 
         Assert.That(store.Get<Cluster>("clusters/c7"), Is.EqualTo(isApproved ? new Cluster("c7-net", "ann") : null));
         Assert.That(cloud.Things.Keys, Is.EquivalentTo(isApproved ? (string[])["c7-net", "a", "b"] : []));
-        Assert.That(store.Get<int>("machines"), Is.EqualTo(isApproved ? 2 : 0));
+        Assert.That(store.Range(KeyRange.Prefix("machines/")).KeyValues, Has.Count.EqualTo(isApproved ? 2 : 0));
         await host.StopAsync();
     }
 
@@ -49,29 +48,28 @@ internal sealed class StepSampleTests
     {
         await using StepQueue queue = new();
         JobQueue jobs = queue.Jobs;
-        queue["main"] = async (job, ct) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "charge");
 
             // sample: race
-            Task<Approval> approval = job.WaitForSignalAsync<Approval>("approve", TimeSpan.FromDays(3));
-            Task withdrawal = job.WaitForSignalAsync<string>("withdraw", Timeout.InfiniteTimeSpan);
+            Task<Approval> approval = job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(3));
+            Task withdrawal = job.WaitForSignalAsync<Withdrawal>(Timeout.InfiniteTimeSpan);
             if (await Task.WhenAny(approval, withdrawal) == withdrawal)
             {
-                await jobs.CancelAsync(job.Id, ct);
-                return;
+                throw new JobCanceledException("The customer has withdrawn the order.");
             }
 
             job.SetResult((await approval).By);
             // end
         };
-        Assert.That((await queue.BeginAsync()).WaitDescription, Is.EqualTo("signal 'approve', signal 'withdraw'"));
+        Assert.That((await queue.BeginAsync()).WaitDescription, Is.EqualTo("signal 'approve#1', signal 'withdraw#1'"));
 
         await (
             signal switch
             {
-                "approve" => jobs.SignalAsync(StepQueue.Id, signal, new Approval("ann")),
-                "withdraw" => jobs.SignalAsync(StepQueue.Id, signal, "too dear"),
+                "approve" => jobs.SignalAsync(StepQueue.Id, new Approval("ann")),
+                "withdraw" => jobs.SignalAsync(StepQueue.Id, new Withdrawal("ann")),
                 _ => queue.Test.RunJobsAsync(TimeSpan.FromDays(3)),
             }
         );
@@ -103,10 +101,9 @@ internal sealed class StepSampleTests
 
         await jobs.EnqueueAsync(new CreateCluster("c7", ["a"]), new JobOptions { Id = "c7", MaxAttempts = 1 });
 
-        Assert.That(
-            (await jobs.WaitForCompletionAsync("c7").WaitAsync(Wait.Timeout))!.Info.Error,
-            Does.Contain("name the queue")
-        );
+        await test.RunJobsAsync();
+
+        Assert.That((await jobs.GetAsync("c7"))!.Info.Error, Does.Contain("name the queue"));
         await host.StopAsync();
     }
 
@@ -128,28 +125,26 @@ internal sealed class StepSampleTests
 
     private sealed record CreateVm(string Node, string Subnet);
 
-    private sealed record Approval(string By);
-
     private sealed record Cluster(string Subnet, string ApprovedBy);
 
-    private sealed class Provisioner(Cloud cloud) : IJobHandler<CreateCluster>
+    private sealed class Provisioner(Cloud cloud) : IWorkflow<CreateCluster>
     {
         // sample: steps
-        public async Task RunAsync(CreateCluster order, JobContext job, CancellationToken ct)
+        public async Task RunAsync(CreateCluster order, WorkflowContext job)
         {
             string subnet = await job.StepAsync("network", ct => cloud.AddAsync(order.Id, ct), undo: cloud.DeleteAsync);
             await Task.WhenAll(
                 order.Nodes.Select(node => job.CallChildAsync($"vm/{node}", new CreateVm(node, subnet)))
             );
-            Approval approval = await job.WaitForSignalAsync<Approval>("approve", TimeSpan.FromDays(3));
-            await job.CompleteAsync(t => t.Put($"clusters/{order.Id}", new Cluster(subnet, approval.By)), ct);
+            Approval approval = await job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(3));
+            job.CommitWithCompletion(t => t.Put($"clusters/{order.Id}", new Cluster(subnet, approval.By)));
         }
         // end
     }
 
-    private sealed class VmBuilder(Cloud cloud) : IJobHandler<CreateVm>
+    private sealed class VmBuilder(Cloud cloud) : IWorkflow<CreateVm>
     {
-        public async Task RunAsync(CreateVm vm, JobContext job, CancellationToken cancellationToken)
+        public async Task RunAsync(CreateVm vm, WorkflowContext job)
         {
             // sample: commit
             await job.StepAsync(
@@ -157,12 +152,12 @@ internal sealed class StepSampleTests
                 async ct =>
                 {
                     await cloud.AddVmAsync(vm.Node, job.IdempotencyKey, ct);
-                    job.CommitWithStep(async t => await t.UpdateAsync<int>("machines", count => count + 1));
+                    job.CommitWithStep(t => t.Put($"machines/{vm.Node}", vm));
                 },
                 undo: async ct =>
                 {
                     await cloud.DeleteAsync(vm.Node, ct);
-                    job.CommitWithStep(async t => await t.UpdateAsync<int>("machines", count => count - 1));
+                    job.CommitWithStep(t => t.Delete($"machines/{vm.Node}"));
                 },
                 new StepOptions { MaxAttempts = 5, Timeout = TimeSpan.FromMinutes(10) }
             );

@@ -13,7 +13,7 @@ public sealed class StepTests
         await using StepQueue queue = new();
         queue.Test.KillsWorkerAfterEachStep = true;
         int runs = 0;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             int sum = 0;
             runs++;
@@ -42,7 +42,7 @@ public sealed class StepTests
     {
         await using StepQueue queue = new();
         List<int> mine = [1];
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             List<int> list = await job.StepAsync("list", _ => Task.FromResult(mine));
             (int, string) pair = await job.StepAsync("pair", _ => Task.FromResult((7, "x")));
@@ -60,7 +60,7 @@ public sealed class StepTests
     {
         await using StepQueue queue = new();
         using SemaphoreSlim ends = new(0);
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await job.StepAsync("slow", ends.WaitAsync, ends.WaitAsync);
             await queue.Fail(job, "next");
@@ -89,7 +89,7 @@ public sealed class StepTests
     {
         await using StepQueue queue = new();
         int begun = 0;
-        queue["main"] = (job, _) =>
+        queue["main"] = job =>
             job.StepAsync("poison", ct => Task.Delay(Interlocked.Increment(ref begun) > 0 ? -1 : 0, ct));
         await queue.EnqueueAsync(new() { MaxAttempts = 2 });
         for (int death = 1; death <= 3; death++)
@@ -116,7 +116,7 @@ public sealed class StepTests
         await using StepQueue queue = new();
         int tries = 0;
         List<string> keys = [];
-        queue["main"] = (job, _) =>
+        queue["main"] = job =>
             Task.WhenAll(
                 job.StepAsync("once", _ => queue.Note(job.IdempotencyKey), options: new() { MaxAttempts = 1 }),
                 job.StepAsync("flaky", _ =>
@@ -136,22 +136,17 @@ public sealed class StepTests
     }
 
     [Test]
-    public async Task A_step_over_its_time_limit_fails_and_one_that_may_fail_throws_in_each_run()
+    public async Task A_step_over_its_time_limit_fails_and_throws_in_each_run()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             try
             {
                 await job.StepAsync(
                     "hangs",
                     ct => Task.WhenAll(queue.Note("hangs"), Task.Delay(Timeout.Infinite, ct)),
-                    options: new()
-                    {
-                        MaxAttempts = 1,
-                        Timeout = FromSeconds(2),
-                        MayFail = true,
-                    }
+                    options: new() { MaxAttempts = 1, Timeout = FromSeconds(2) }
                 );
             }
             catch (StepFailedException failure) when (failure.Message.Contains("time limit", StringComparison.Ordinal))
@@ -171,34 +166,13 @@ public sealed class StepTests
     }
 
     [Test]
-    public async Task A_new_version_adds_drops_and_reorders_steps_under_a_running_job()
-    {
-        await using StepQueue queue = new();
-        Func<JobContext, CancellationToken, Task> Version(params string[] steps) =>
-            async (job, _) =>
-            {
-                foreach (string step in steps)
-                {
-                    await (step == "wait" ? job.DelayAsync(step, FromDays(1)) : queue.Step(job, step));
-                }
-            };
-        queue["main"] = Version("a", "b", "c", "wait", "d");
-        await queue.BeginAsync();
-
-        queue["main"] = Version("new", "c", "a", "wait", "d");
-
-        Assert.That((await queue.RunAsync(FromDays(1))).State, Is.EqualTo(JobState.Done));
-        Assert.That(queue.Notes, Is.EqualTo("a, b, c, new, d"));
-    }
-
-    [Test]
     public async Task Waiting_a_lost_claim_and_a_stop_run_no_catch_and_no_finally(
         [Values("wait", "retry", "lost", "stop")] string way
     )
     {
         await using StepQueue queue = new();
         int tries = 0;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             try
             {
@@ -240,7 +214,7 @@ public sealed class StepTests
     {
         await using StepQueue queue = new();
         StepQueue.Worker first = queue.Start();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await job.StepAsync("a", _ => Task.WhenAll(queue.Note("a"), first.Stop.CancelAsync()));
             await queue.Step(job, "b");
@@ -254,34 +228,13 @@ public sealed class StepTests
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "a, b")));
     }
 
-    [Test]
-    public async Task A_branch_that_awaits_something_else_beside_a_wait_is_not_starved()
-    {
-        await using StepQueue queue = new();
-        queue["main"] = async (job, ct) =>
-        {
-            Task<int> approval = job.WaitForSignalAsync<int>("approve", FromDays(3));
-            await Task.Delay(30, ct);
-            await job.StepAsync("ask", async _ => await queue.Jobs.SignalAsync(job.Id, "approve", 7, ct));
-            job.SetResult(await approval);
-        };
-        queue.Start();
-
-        await queue.EnqueueAsync();
-
-        Assert.That((await queue.EndAsync()).GetResult<int>(), Is.EqualTo(7));
-    }
-
     [TestCase("twice", "the name 'b' twice")]
     [TestCase("large", "does not fit into a request")]
     [TestCase("unreadable", "cannot be stored")]
-    public async Task A_mistake_puts_the_job_aside_without_an_undo_and_a_mended_handler_goes_on(
-        string mistake,
-        string text
-    )
+    public async Task A_mistake_parks_the_job_without_an_undo_and_a_mended_handler_goes_on(string mistake, string text)
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "a");
             await (
@@ -295,9 +248,9 @@ public sealed class StepTests
             );
         };
 
-        JobInfo dead = await queue.BeginAsync();
-        Assert.That((dead.State, queue.Notes), Is.EqualTo((JobState.Dead, "a")));
-        Assert.That(dead.Error, Does.Contain(text).And.Contain("Nothing was undone"));
+        JobInfo parked = await queue.BeginAsync();
+        Assert.That((parked.IsParked, queue.Notes), Is.EqualTo((true, "a")));
+        Assert.That(parked.Error, Does.Contain(text));
 
         mistake = "none";
         await queue.Jobs.RetryAsync(StepQueue.Id);
@@ -308,10 +261,10 @@ public sealed class StepTests
     public async Task A_step_cannot_wait_and_only_a_step_commits_with_a_step()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Note(
-                Assert.Throws<InvalidOperationException>(() => job.CommitWithStep(t => t.Put("k", 1)))!.GetType().Name
+                Assert.Catch<InvalidOperationException>(() => job.CommitWithStep(t => t.Put("k", 1)))!.GetType().Name
             );
             await job.StepAsync("outer", _ => job.DelayAsync("inner", Zero));
         };
@@ -325,7 +278,7 @@ public sealed class StepTests
     public async Task A_transaction_of_a_step_that_throws_fails_its_attempt()
     {
         await using StepQueue queue = new();
-        queue["main"] = (job, _) => job.StepAsync("take", _ =>
+        queue["main"] = job => job.StepAsync("take", _ =>
             {
                 job.CommitWithStep(async t =>
                 {
@@ -350,14 +303,14 @@ public sealed class StepTests
     }
 
     [Test]
-    public async Task A_job_is_completed_only_after_a_step_that_its_handler_has_not_awaited([Values] bool callsComplete)
+    public async Task A_job_is_completed_only_after_a_step_that_its_handler_has_not_awaited()
     {
         await using StepQueue queue = new();
         int tries = 0;
-        queue["main"] = async (job, ct) =>
+        queue["main"] = async job =>
         {
             _ = job.StepAsync("mail", _ => ++tries < 3 ? throw new IOException("busy") : queue.Note("mail"));
-            await (callsComplete ? job.CompleteAsync(ct) : Task.CompletedTask);
+            await Task.CompletedTask;
         };
 
         Assert.That((await queue.BeginAsync()).State, Is.EqualTo(JobState.Waiting));
@@ -368,7 +321,7 @@ public sealed class StepTests
     public async Task A_worker_leaves_a_job_with_a_result_that_it_cannot_read_whole()
     {
         await using StepQueue queue = new();
-        async Task NewAsync(JobContext job, CancellationToken ct)
+        async Task NewAsync(WorkflowContext job)
         {
             NewDisk disk = await job.StepAsync("disk", _ => Task.FromResult(new NewDisk("d", IsEncrypted: true)));
             await job.DelayAsync("pause", FromHours(1));
@@ -377,7 +330,7 @@ public sealed class StepTests
 
         queue["main"] = NewAsync;
         await queue.BeginAsync(new() { MaxAttempts = 1 });
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
             await queue.Note($"{await job.StepAsync("disk", _ => Task.FromResult(new OldDisk("e")))}");
 
         JobInfo left = await queue.RunAsync(FromDays(1));

@@ -1,4 +1,3 @@
-using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
@@ -15,7 +14,7 @@ public sealed class UndoTests
     public async Task Finished_steps_are_undone_the_last_one_first(string cause, JobState end)
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await job.StepAsync(
                 "network",
@@ -25,8 +24,8 @@ public sealed class UndoTests
             await queue.Step(job, "mail", hasUndo: false);
             await queue.Step(job, "vm");
             await (
-                cause == "step" ? job.StepAsync("x", _ => job.FailAsync("no", retry: false, default))
-                : cause == "handler" ? throw new IOException("no")
+                cause == "step" ? job.StepAsync("x", _ => Task.FromException(new JobFailedException("no")))
+                : cause == "handler" ? throw new JobFailedException("no")
                 : job.DelayAsync("pause", FromDays(9))
             );
         };
@@ -51,7 +50,7 @@ public sealed class UndoTests
         await using StepQueue queue = new();
         bool isBroken = true;
         List<string> keys = [];
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await job.StepAsync(
                 "charge",
@@ -79,7 +78,7 @@ public sealed class UndoTests
     {
         await using StepQueue queue = new();
         bool isBroken = true;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "a", hasUndo: false);
             await (isBroken ? queue.Fail(job, "b") : queue.Step(job, "b"));
@@ -96,14 +95,15 @@ public sealed class UndoTests
     }
 
     [Test]
-    public async Task A_retry_does_not_take_back_a_failure_on_which_the_handler_has_acted()
+    public async Task A_retry_begins_anew_after_a_failure_on_which_the_workflow_has_acted()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
+            await queue.Step(job, "reserve the goods", hasUndo: false);
             try
             {
-                await job.WaitForSignalAsync<int>("paid", FromDays(1));
+                await job.WaitForSignalAsync<Purchase>(FromDays(1));
                 await queue.Step(job, "ship");
             }
             catch (StepFailedException)
@@ -116,7 +116,10 @@ public sealed class UndoTests
 
         await queue.Jobs.RetryAsync(Id);
 
-        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Dead, "release the goods")));
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo((JobState.Waiting, "reserve the goods, release the goods, reserve the goods"))
+        );
     }
 
     [Test]
@@ -124,7 +127,7 @@ public sealed class UndoTests
     {
         await using StepQueue queue = new();
         bool isBroken = true;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "a");
             await job.StepAsync(
@@ -160,18 +163,18 @@ public sealed class UndoTests
     public async Task A_step_that_succeeds_after_the_cancel_is_recorded_and_undone()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, ct) =>
+        queue["main"] = async job =>
         {
             await job.StepAsync(
                 "pay",
                 async _ =>
                 {
-                    await queue.Jobs.CancelAsync(Id, ct);
+                    await queue.Jobs.CancelAsync(Id, CancellationToken.None);
                     await queue.Note($"pay while {(await queue.InfoAsync()).State}");
                 },
                 undo: _ => queue.Note("refund")
             );
-            await job.CompleteAsync(t => t.Put("shipped", 1), ct);
+            job.CommitWithCompletion(t => t.Put("shipped", 1));
         };
 
         JobInfo ended = await queue.BeginAsync();
@@ -181,91 +184,10 @@ public sealed class UndoTests
     }
 
     [Test]
-    public async Task A_failure_stops_the_branches_beside_it_at_once()
-    {
-        await using StepQueue queue = new();
-        TaskCompletionSource polls = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        async Task InvoiceAsync(JobContext job)
-        {
-            await job.DelayAsync("trial", FromDays(30));
-            await queue.Step(job, "invoice");
-        }
-
-        queue["main"] = async (job, _) =>
-        {
-            await queue.Step(job, "network");
-            await Task.WhenAll(
-                InvoiceAsync(job),
-                job.StepAsync("poll", ct =>
-                    polls.TrySetResult() ? Task.Delay(Timeout.Infinite, ct) : queue.Note("again")
-                ),
-                job.StepAsync("vm", _ =>
-                    polls.Task.ContinueWith(_ => throw new IOException("full"), TaskScheduler.Default)
-                )
-            );
-        };
-        queue.Start(options => options.DrainTimeout = FromMilliseconds(1));
-        await queue.EnqueueAsync(new() { MaxAttempts = 1 });
-
-        Assert.That(
-            ((await queue.EndAsync()).Info.State, queue.Notes),
-            Is.EqualTo((JobState.Dead, "network, undo network"))
-        );
-    }
-
-    [Test]
-    [Category(Tier.Slow)]
-    public async Task A_version_with_a_new_step_in_front_undoes_an_old_job_and_runs_nothing()
-    {
-        await using StepQueue queue = new();
-        bool isNew = false;
-        queue["main"] = async (job, _) =>
-        {
-            await (
-                isNew ? job.StepAsync<string>("key", _ => throw new AssertionException("it ran")) : Task.CompletedTask
-            );
-            await queue.Step(job, "disk");
-            await job.WaitForSignalAsync<int>("approve", FromDays(3));
-            await queue.Note("outside of a step");
-        };
-        await queue.BeginAsync();
-
-        isNew = true;
-        await queue.Jobs.CancelAsync(Id);
-
-        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Cancelled, "disk, undo disk")));
-    }
-
-    [Test]
-    public async Task An_undo_that_a_version_has_dropped_fails_visibly_and_runs_when_the_step_is_back()
-    {
-        await using StepQueue queue = new();
-        async Task WithStepAsync(JobContext job, CancellationToken ct)
-        {
-            await queue.Step(job, "disk");
-            await job.DelayAsync("pause", FromDays(1));
-        }
-
-        queue["main"] = WithStepAsync;
-        await queue.BeginAsync(new() { MaxAttempts = 1 });
-
-        queue["main"] = (_, _) => Task.CompletedTask;
-        await queue.Jobs.CancelAsync(Id);
-
-        JobInfo dead = await queue.RunAsync();
-        Assert.That(dead.State, Is.EqualTo(JobState.Dead));
-        Assert.That(dead.Error, Does.Contain("has not come to the step 'disk'").And.Contain("Deploy a version"));
-
-        queue["main"] = WithStepAsync;
-        await queue.Jobs.RetryAsync(Id);
-        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Cancelled, "disk, undo disk")));
-    }
-
-    [Test]
     public async Task A_job_that_replaces_one_with_steps_begins_after_its_end_and_keeps_the_order()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, job.GetPayload<string>());
             await job.DelayAsync("pause", FromDays(1));
@@ -282,22 +204,5 @@ public sealed class UndoTests
         );
         await queue.Test.RunJobsAsync(FromHours(2));
         Assert.That(queue.Keys, Is.Empty);
-    }
-
-    [Test]
-    public async Task A_job_that_was_put_aside_for_a_mistake_is_undone_by_a_cancel()
-    {
-        await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
-        {
-            await queue.Step(job, "a");
-            await queue.Step(job, "a");
-        };
-        Assert.That((await queue.BeginAsync()).Error, Does.Contain("or cancel it to undo its steps"));
-
-        Assert.That(await queue.Jobs.CancelAsync(Id));
-
-        await Wait.UntilAsync(async () => (await queue.InfoAsync()).State == JobState.Cancelled, "it is cancelled");
-        Assert.That(queue.Notes, Is.EqualTo("a, undo a"));
     }
 }

@@ -12,7 +12,7 @@ internal sealed class ValueTaskTests
         ILoomStore store = queue.Test.Store;
         await store.PutAsync("k", 7);
         queue.Test.KillsWorkerAfterEachStep = true;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             long id = await job.StepAsync("id", ct => store.NextIdAsync("ids", ct));
             int read = await job.StepAsync("read", ct => store.GetAsync<int>("k", ct));
@@ -38,7 +38,7 @@ internal sealed class ValueTaskTests
             await queue.Note(text);
         }
 
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await job.StepAsync("1", _ => Task.FromResult("a"), (result, _) => NoteAsync(result));
             await job.StepAsync("2", _ => ValueTask.FromResult("b"), (result, _) => queue.Note(result));
@@ -49,7 +49,7 @@ internal sealed class ValueTaskTests
             await job.StepAsync("7", _ => NoteAsync("G"), _ => queue.Note("g"));
             await job.StepAsync("8", _ => NoteAsync("H"), _ => NoteAsync("h"));
             await job.StepAsync("9", async _ => await NoteAsync("I"), async _ => await NoteAsync("i"));
-            await job.FailAsync("no", retry: false, default);
+            throw new JobFailedException("no");
         };
 
         await queue.BeginAsync();
@@ -61,14 +61,14 @@ internal sealed class ValueTaskTests
     public async Task A_ValueTask_that_was_not_awaited_is_no_result([Values] bool hasResult)
     {
         await using StepQueue queue = new();
-        queue["main"] = (job, _) =>
+        queue["main"] = job =>
             hasResult
                 ? job.StepAsync("s", _ => Task.FromResult(new ValueTask<int>(1)))
                 : job.StepAsync("s", _ => Task.FromResult(ValueTask.CompletedTask));
 
         JobInfo job = await queue.BeginAsync();
 
-        Assert.That(job.State, Is.EqualTo(JobState.Dead));
+        Assert.That(job.IsParked);
         Assert.That(job.Error, Does.Contain("The value is a task"));
     }
 }

@@ -9,13 +9,13 @@ namespace Loom.Jobs.Tests.Steps;
 /// <summary>Goal: a job that waits costs its worker nothing, and no signal is lost or used twice.</summary>
 public sealed class WaitTests
 {
-    private static async Task AwaitApprovalAsync(JobContext job, CancellationToken ct) =>
-        job.SetResult(await job.WaitForSignalAsync<string>("approve", FromDays(3)));
+    private static async Task AwaitApprovalAsync(WorkflowContext job) =>
+        job.SetResult((await job.WaitForSignalAsync<Approval>(FromDays(3))).By);
 
     [Test]
     public async Task A_job_of_three_days_costs_a_test_a_few_writes_and_leaves_nothing()
     {
-        await using StepQueue queue = new((job, _) => job.DelayAsync("pause", FromDays(3)));
+        await using StepQueue queue = new(job => job.DelayAsync("pause", FromDays(3)));
 
         JobInfo waiting = await queue.BeginAsync(advance: FromDays(3) - FromSeconds(1));
         Assert.That((waiting.State, waiting.WaitDescription), Is.EqualTo((JobState.Waiting, "sleep 'pause'")));
@@ -28,51 +28,28 @@ public sealed class WaitTests
     }
 
     [Test]
-    public async Task A_signal_before_the_wait_is_kept_the_first_value_stands_and_one_job_uses_it()
-    {
-        await using StepQueue queue = new(AwaitApprovalAsync);
-        await queue.EnqueueAsync();
-        await queue.EnqueueAsync(id: "other");
-
-        await queue.Jobs.SignalAsync(Id, "approve", "declined");
-        await queue.Jobs.SignalAsync(Id, "approve", "declined");
-        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "approved"), "the first one stands");
-        queue.Start();
-        await queue.RunAsync();
-
-        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("declined"));
-        Assert.That((await queue.InfoAsync("other")).WaitDescription, Is.EqualTo("signal 'approve'"));
-        await queue.EnqueueAsync(new() { ReplaceExisting = true });
-        Assert.That(
-            (await queue.RunAsync()).WaitDescription,
-            Is.EqualTo("signal 'approve'"),
-            "nor does a later job with its id"
-        );
-    }
-
-    [Test]
     public async Task A_handler_that_takes_a_timeout_for_its_signal_is_stopped_until_it_awaits_the_winner(
         [Values] bool returns
     )
     {
         await using StepQueue queue = new();
         bool isMended = false;
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
             await queue.Step(job, "charge");
-            await CatchAsync(job.WaitForSignalAsync<bool>("earlier", Zero));
+            await CatchAsync(job.WaitForSignalAsync<Purchase>(Zero));
             Task winner = await Task.WhenAny(
-                job.WaitForSignalAsync<bool>("approve", FromDays(1)),
-                job.WaitForSignalAsync<bool>("withdraw", FromDays(1))
+                job.WaitForSignalAsync<Approval>(FromDays(1)),
+                job.WaitForSignalAsync<Withdrawal>(FromDays(1))
             );
             await (isMended ? winner : Task.CompletedTask);
             await (returns ? Task.CompletedTask : queue.Step(job, "ship"));
         };
 
         JobInfo stopped = await queue.BeginAsync(advance: FromDays(1));
-        Assert.That((stopped.State, queue.Notes), Is.EqualTo((JobState.Dead, "charge")));
+        Assert.That((stopped.IsParked, queue.Notes), Is.EqualTo((true, "charge")));
         Assert.That(stopped.Error, Does.Contain("Await the winner"));
-        Assert.That(await queue.Jobs.PurgeAsync(JobState.Dead), Is.Zero, "it owes an undo");
+        Assert.That(await queue.Jobs.PurgeAsync(JobState.Waiting), Is.Zero, "it owes an undo");
 
         isMended = true;
         await queue.Jobs.RetryAsync(Id);
@@ -80,50 +57,12 @@ public sealed class WaitTests
     }
 
     [Test]
-    public async Task A_branch_that_cancels_its_job_after_a_timeout_stops_the_other_branches()
-    {
-        await using StepQueue queue = new();
-        queue["main"] = async (job, ct) =>
-        {
-            await queue.Step(job, "network");
-            await Task.WhenAll(InvoiceAsync(), ApprovalAsync());
-
-            async Task InvoiceAsync()
-            {
-                await job.DelayAsync("month", FromDays(30));
-                await queue.Step(job, "invoice");
-            }
-
-            async Task ApprovalAsync()
-            {
-                try
-                {
-                    await AwaitApprovalAsync(job, ct);
-                }
-                catch (StepFailedException)
-                {
-                    await queue.Jobs.CancelAsync(job.Id, ct);
-                }
-            }
-        };
-
-        await queue.BeginAsync(advance: FromDays(3));
-
-        Assert.That(
-            ((await queue.EndAsync()).Info.State, queue.Notes),
-            Is.EqualTo((JobState.Cancelled, "network, undo network"))
-        );
-    }
-
-    [Test]
     public async Task A_handler_goes_on_after_it_has_caught_the_first_of_two_timeouts()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, ct) =>
+        queue["main"] = async job =>
         {
-            await CatchAsync(
-                Task.WhenAll(AwaitApprovalAsync(job, ct), job.WaitForSignalAsync<bool>("second", FromDays(4)))
-            );
+            await CatchAsync(Task.WhenAll(AwaitApprovalAsync(job), job.WaitForSignalAsync<Withdrawal>(FromDays(4))));
             await queue.Step(job, "escalate");
         };
 
@@ -131,35 +70,12 @@ public sealed class WaitTests
     }
 
     [Test]
-    public async Task An_early_signal_that_cannot_be_read_is_replaced()
-    {
-        await using StepQueue queue = new();
-        queue["main"] = async (job, ct) =>
-        {
-            await queue.Step(job, "a");
-            await queue.Step(job, "b");
-            await AwaitApprovalAsync(job, ct);
-        };
-        await queue.EnqueueAsync();
-        await queue.Jobs.SignalAsync(Id, "approve", 7);
-        queue.Start();
-        await queue.RunAsync();
-
-        await queue.Jobs.SignalAsync(Id, "approve", "yes");
-
-        Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("yes"));
-    }
-
-    [Test]
     public async Task The_timeout_of_a_loser_stops_nothing()
     {
         await using StepQueue queue = new();
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
-            await Task.WhenAny(
-                job.WaitForSignalAsync<bool>("hurry", FromDays(2)),
-                job.DelayAsync("usual", FromDays(1))
-            );
+            await Task.WhenAny(job.WaitForSignalAsync<Approval>(FromDays(2)), job.DelayAsync("usual", FromDays(1)));
             await job.DelayAsync("pause", FromDays(2));
             await queue.Step(job, "ship");
         };
@@ -172,42 +88,13 @@ public sealed class WaitTests
     {
         await using StepQueue queue = new();
         DateTimeOffset date = queue.Test.Time.GetUtcNow().AddDays(1);
-        queue["main"] = async (job, _) =>
+        queue["main"] = async job =>
         {
-            await job.DelayAsync("until", date - queue.Test.Time.GetUtcNow());
+            await job.DelayAsync("until", date - job.UtcNow);
             await job.DelayAsync("pause", FromDays(1));
         };
 
         Assert.That((await queue.BeginAsync(advance: FromDays(2))).State, Is.EqualTo(JobState.Done));
-    }
-
-    [Test]
-    public async Task A_signal_that_cannot_be_read_is_replaced_unless_a_run_has_gone_on_from_it([Values] bool wasUsed)
-    {
-        static async Task AwaitNumberAsync(JobContext job, CancellationToken _)
-        {
-            await job.WaitForSignalAsync<int>("approve", FromDays(3));
-            await job.DelayAsync("pause", FromDays(1));
-        }
-
-        await using StepQueue queue = new(wasUsed ? AwaitNumberAsync : AwaitApprovalAsync);
-        await queue.BeginAsync();
-        await queue.Jobs.SignalAsync(Id, "approve", 7);
-        await queue.RunAsync();
-        queue["main"] = AwaitApprovalAsync;
-
-        string error = (await queue.RunAsync(FromDays(1))).Error!;
-
-        Assert.That(error.Contains("send the signal again", StringComparison.Ordinal), Is.EqualTo(!wasUsed), error);
-        if (wasUsed)
-        {
-            await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "the first one stands");
-            return;
-        }
-
-        await queue.Jobs.SignalAsync(Id, "approve", "yes");
-        JobDetails done = await queue.EndAsync();
-        Assert.That((done.GetResult<string>(), done.Info.Error), Is.EqualTo(("yes", (string?)null)));
     }
 
     [Test]
@@ -222,35 +109,18 @@ public sealed class WaitTests
         {
             if (call == nameof(ILoomReplica.TransactAsync) && ++writes == write)
             {
-                Shop.Outside(async () => await queue.Jobs.SignalAsync(Id, "approve", "yes"));
+                Shop.Outside(async () => await queue.Jobs.SignalAsync(Id, new Approval("yes")));
             }
         });
         await queue.EnqueueAsync();
 
-        Task working = worker.Jobs("q").RunWorkerAsync(AwaitApprovalAsync, stop.Token);
+        Task working = worker
+            .Jobs("q")
+            .RunWorkerAsync((job, _) => job.RunWorkflowAsync(AwaitApprovalAsync), stop.Token);
 
         Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("yes"));
         await stop.CancelAsync();
         await working;
-    }
-
-    [Test]
-    public async Task A_signal_for_an_unknown_or_ended_job_or_after_its_timeout_is_refused()
-    {
-        await using StepQueue queue = new(
-            async (job, ct) =>
-            {
-                await Task.WhenAny(AwaitApprovalAsync(job, ct));
-                await job.DelayAsync("pause", FromDays(1));
-            }
-        );
-        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "no such job");
-
-        await queue.BeginAsync(advance: FromDays(3));
-        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "approve", "yes"), "timed out");
-
-        Assert.That((await queue.RunAsync(FromDays(1))).State, Is.EqualTo(JobState.Done));
-        await RefusedAsync(() => queue.Jobs.SignalAsync(Id, "another", "yes"), "has ended");
     }
 
     [Test]
@@ -264,7 +134,7 @@ public sealed class WaitTests
 
         await queue.Jobs.RetryAsync(Id);
         await queue.RunAsync(FromDays(2));
-        await queue.Jobs.SignalAsync(Id, "approve", "late");
+        await queue.Jobs.SignalAsync(Id, new Approval("late"));
         Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("late"));
     }
 
@@ -279,8 +149,8 @@ public sealed class WaitTests
             {
                 t.Put("approved", id);
                 queue.Jobs.Cancel(t, "old");
-                queue.Jobs.Signal(t, id, "approve", "ann");
-                queue.Jobs.Signal(t, id, "comment", "fine");
+                queue.Jobs.Signal(t, id, new Approval("ann"));
+                queue.Jobs.Signal(t, id, new Purchase(1));
             });
 
         await RefusedAsync(() => SendAsync("unknown"), "no such job");
@@ -299,10 +169,10 @@ public sealed class WaitTests
     {
         await using StepQueue queue = new();
         TaskCompletionSource heard = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        queue["main"] = async (job, ct) =>
+        queue["main"] = async job =>
         {
             Task work = job.StepAsync("work", _ => heard.Task);
-            await AwaitApprovalAsync(job, ct);
+            await AwaitApprovalAsync(job);
             heard.SetResult();
             await work;
         };
@@ -310,7 +180,7 @@ public sealed class WaitTests
         await queue.EnqueueAsync();
         await Wait.UntilAsync(async () => (await queue.Jobs.ListStepsAsync(Id)).Count == 1, "the wait has begun");
 
-        await queue.Jobs.SignalAsync(Id, "approve", "ann");
+        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
 
         Assert.That((await queue.EndAsync()).GetResult<string>(), Is.EqualTo("ann"));
     }
@@ -330,7 +200,7 @@ public sealed class WaitTests
                 await queue.Test.Store.PutAsync($"pause/{number}", pause, cancellationToken: ct);
             }
 
-            await queue.Jobs.SignalAsync($"{number}", "approve", $"v{number}", ct);
+            await queue.Jobs.SignalAsync($"{number}", new Approval($"v{number}"), ct);
             Assert.That((await queue.EndAsync($"{number}")).GetResult<string>(), Is.EqualTo($"v{number}"));
         });
     }
@@ -339,7 +209,7 @@ public sealed class WaitTests
     public async Task A_job_that_waits_has_no_place_and_no_share_of_a_limit_and_keeps_its_order()
     {
         await using StepQueue queue = new(AwaitApprovalAsync);
-        queue["plain"] = (job, _) => queue.Note(job.Id);
+        queue["plain"] = job => queue.Note(job.Id);
         await queue.Jobs.SetConcurrencyLimitAsync(1);
         StepQueue.Worker first = queue.Start(options => options.MaxConcurrency = 1);
         JobOptions tenant = new() { ConcurrencyKey = "tenant" };
@@ -354,7 +224,7 @@ public sealed class WaitTests
         await queue.RunAsync();
         Assert.That(queue.Notes, Is.EqualTo("create c8"));
 
-        await queue.Jobs.SignalAsync(Id, "approve", "ann");
+        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "create c8, delete c7")));
     }
 
@@ -363,11 +233,11 @@ public sealed class WaitTests
     {
         await using StepQueue queue = new();
         WeakReference? state = null;
-        queue["main"] = async (job, ct) =>
+        queue["main"] = async job =>
         {
             object own = new();
             state = new(own);
-            await AwaitApprovalAsync(job, ct);
+            await AwaitApprovalAsync(job);
             GC.KeepAlive(own);
         };
 

@@ -86,16 +86,18 @@ internal sealed class PageRun : IDisposable
         );
         using CancellationTokenSource stop = new();
         Task working = jobs.RunWorkerAsync(
-            async (job, ct) =>
-            {
-                await job.StepAsync("upload", _ => Task.CompletedTask, undo: _ => throw new IOException("locked"));
-                await job.FailAsync("refused", retry: false, ct);
-            },
+            (claim, _) =>
+                claim.RunWorkflowAsync(async job =>
+                {
+                    await job.StepAsync("upload", _ => Task.CompletedTask, undo: _ => throw new IOException("locked"));
+                    throw new JobFailedException("refused");
+                }),
             stop.Token
         );
         await jobs.WaitForCompletionAsync("undo-9");
         await stop.CancelAsync();
         await working;
+        await jobs.EnqueueAsync("orders"u8.ToArray(), new() { Id = "stuck-3", Kind = "Export" });
         await jobs.EnqueueAsync("orders"u8.ToArray(), new() { Id = "request-7", Kind = "Export" });
     }
 

@@ -176,7 +176,18 @@ internal sealed class JobCommandTests
             }
         );
         bool refunds = false;
-        await using RunningWorker worker = new(shop, async (job, token) =>
+        async Task OrderAsync(WorkflowContext job)
+        {
+            await job.StepAsync(
+                "pay",
+                _ => Task.CompletedTask,
+                undo: _ => Volatile.Read(ref refunds) ? Task.CompletedTask : throw new IOException("no bank")
+            );
+            await job.CallChildAsync("pack", "", new() { Kind = "Pack" });
+            throw new JobFailedException((await job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(3))).Answer);
+        }
+
+        await using RunningWorker worker = new(shop, async (job, _) =>
         {
             if (job.Info.Kind == "Pack")
             {
@@ -184,20 +195,14 @@ internal sealed class JobCommandTests
                 return;
             }
 
-            await job.StepAsync(
-                "pay",
-                _ => Task.CompletedTask,
-                undo: _ => Volatile.Read(ref refunds) ? Task.CompletedTask : throw new IOException("no bank")
-            );
-            await job.CallChildAsync("pack", "", new() { Kind = "Pack" });
-            await job.FailAsync(await job.WaitForSignalAsync<string>("approve", TimeSpan.FromDays(3)), false, token);
+            await job.RunWorkflowAsync(OrderAsync);
         });
-        await RunningWorker.UntilAsync(shop, "o", job => job.WaitDescription == "signal 'approve'");
+        await RunningWorker.UntilAsync(shop, "o", job => job.WaitDescription == "signal 'approve#1'");
         Assert.That(
             (await RunAsync("show", "shop", "o")).Output,
-            Does.Contain("waits for\tsignal 'approve'\n")
+            Does.Contain("waits for\tsignal 'approve#1'\n")
                 .And.Match(
-                    @"\nstep\t\S+Z pay: done, [\d.]+ s\nchild\t\S+Z pack: done, [\d.]+ s, queue shop\nsignal\t\S+Z approve: waiting, due \S+Z\n$"
+                    @"\nstep\t\S+Z pay: done, [\d.]+ s\nchild\t\S+Z pack: done, [\d.]+ s, queue shop\nsignal\t\S+Z approve#1: waiting, due \S+Z\n$"
                 )
         );
         Assert.That(
@@ -207,12 +212,14 @@ internal sealed class JobCommandTests
         Assert.That((await RunAsync("status", "--workers")).Output, Does.Match(@"^shop\tw1\t\S+:\d+\t.*\tall\n$"));
 
         Assert.That(
-            await RunAsync("signal", "shop", "o", "approve", "\"no\""),
+            await RunAsync("signal", "shop", "o", "approve", """{"Answer":"no"}""", "--signal-id", "first"),
             Is.EqualTo(new CommandRun(0, "OK\n", ""))
         );
-        CommandRun other = await RunAsync("signal", "shop", "o", "approve", "\"yes\"");
-        Assert.That((other.Code, other.Error.Contains("the first one stands")), Is.EqualTo((4, true)), other.Error);
         await RunningWorker.UntilAsync(shop, "o", job => job.State == JobState.Dead);
+        CommandRun repeated = await RunAsync("signal", "shop", "o", "approve", "{}", "--signal-id", "first");
+        Assert.That(repeated, Is.EqualTo(new CommandRun(0, "OK\n", "")));
+        CommandRun late = await RunAsync("signal", "shop", "o", "approve", "{}");
+        Assert.That((late.Code, late.Error.Contains("has ended")), Is.EqualTo((4, true)), late.Error);
         Assert.That(
             (await RunAsync("show", "shop", "o")).Output,
             Does.Contain("undo\tFAILED; a retry repeats only the undo\n")
@@ -225,6 +232,29 @@ internal sealed class JobCommandTests
         Assert.That((await RunAsync("show", "shop", "o")).Output, Does.Contain("undo\tdone; a retry begins anew\n"));
         using JsonDocument shown = JsonDocument.Parse((await RunAsync("show", "shop", "o", "-o", "json")).Output);
         Assert.That(shown.RootElement.GetProperty("steps")[0].GetProperty("undo").GetString(), Is.EqualTo("done"));
+    }
+
+    [Test]
+    public async Task A_parked_job_says_so_and_is_ended_by_force_without_a_worker()
+    {
+        JobQueue shop = new(node.Store, "shop");
+        await shop.EnqueueAsync("", new() { Id = "o", Kind = "Order" });
+        static async Task OrderAsync(WorkflowContext job)
+        {
+            await job.StepAsync("pay", _ => Task.CompletedTask, undo: _ => Task.CompletedTask);
+            throw new FormatException("a bug");
+        }
+
+        await using (new RunningWorker(shop, (job, _) => job.RunWorkflowAsync(OrderAsync)))
+        {
+            await RunningWorker.UntilAsync(shop, "o", job => job.IsParked);
+        }
+
+        Assert.That((await RunAsync("show", "shop", "o")).Output, Does.Contain("(parked)").And.Contain("a bug"));
+        Assert.That(await RunAsync("terminate", "shop", "o", "--no-undo"), Is.EqualTo(new CommandRun(0, "OK\n", "")));
+        JobInfo ended = (await shop.GetAsync("o"))!.Info;
+        Assert.That((ended.State, ended.IsUndone), Is.EqualTo((JobState.Cancelled, false)));
+        Assert.That((await RunAsync("terminate", "shop", "o")).Code, Is.EqualTo(4));
     }
 
     [Test]
@@ -248,6 +278,7 @@ internal sealed class JobCommandTests
 
     [TestCase("show q none", 3, "has no job none")]
     [TestCase("cancel q none", 3, "has no job none")]
+    [TestCase("terminate q none", 3, "has no job none")]
     [TestCase("remove q open", 4, "is waiting, and nothing was changed")]
     [TestCase("show a/b open", 2, "is not a queue's name")]
     [TestCase("show q ", 2, "not a job's id")]
@@ -261,7 +292,7 @@ internal sealed class JobCommandTests
     [TestCase("retry q --kind Send", 2, "needs --state")]
     [TestCase("signal q none approve 1", 3, "has no job none")]
     [TestCase("signal q open approve yes", 2, "is no JSON")]
-    [TestCase("signal q open a/:b 1", 2, "not a signal's name")]
+    [TestCase("signal q open a/:b 1", 2, "not a signal's kind")]
     [TestCase("pause q --schedule none", 3, "has no schedule")]
     [TestCase("purge q", 2, "--state")]
     [TestCase("purge q --state running", 2, "nothing was changed")]
@@ -279,4 +310,7 @@ internal sealed class JobCommandTests
 
     private Task<CommandRun> RunAsync(params string[] arguments) =>
         CommandRun.OfAsync(["jobs", .. arguments, "--endpoints", node.Endpoint]);
+
+    [JobKind("approve")]
+    private sealed record Approval(string Answer);
 }

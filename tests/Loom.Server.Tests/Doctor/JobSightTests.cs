@@ -74,7 +74,7 @@ internal sealed class JobSightTests
                     await job.PostponeAsync(TimeSpan.FromDays(1), token);
                     break;
                 case "Sleeps":
-                    await job.DelayAsync("day", TimeSpan.FromDays(1));
+                    await job.RunWorkflowAsync(workflow => workflow.DelayAsync("day", TimeSpan.FromDays(1)));
                     break;
                 case "IsCancelled":
                     await mail.CancelAsync(job.Id, CancellationToken.None);

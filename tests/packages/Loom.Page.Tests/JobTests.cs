@@ -225,8 +225,8 @@ internal sealed class JobTests : BrowserTest
             ]);
 
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-8");
-        await Expect(View).ToContainTextAsync("Waits forsignal 'approve'");
-        await Expect(Rows("Timeline").Last).ToContainTextAsync("approvesignalwaiting until");
+        await Expect(View).ToContainTextAsync("Waits forsignal 'approve#1'");
+        await Expect(Rows("Timeline").Last).ToContainTextAsync("approve#1signalwaiting until");
         await Link("vm-1").ClickAsync();
         await Expect(Group("Result")).ToHaveTextAsync("10.0.0.7");
         await Expect(Link("cluster-8")).ToBeVisibleAsync();
@@ -241,6 +241,47 @@ internal sealed class JobTests : BrowserTest
     }
 
     [Test]
+    public async Task An_operator_sends_a_signal_and_skips_an_undo()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
+        JobQueue provision = new(fleet["east1"], "provision");
+
+        await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-8");
+        await Button("Send signal").ClickAsync();
+        await Expect(Tab.GetByLabel("Kind", new() { Exact = true })).ToHaveValueAsync("approve");
+        await Tab.GetByLabel("Value, as JSON").FillAsync("""{"By":"ann"}""");
+        await Button("Dry run").ClickAsync();
+        await Expect(Tab.Locator("dialog")).ToContainTextAsync("The job awaits a signal of this kind");
+        await Button("Apply").ClickAsync();
+        await RunningWorker.UntilAsync(provision, "cluster-8", job => job.State == JobState.Done);
+        await Button("Close").ClickAsync();
+
+        await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-7");
+        await Button("Skip undo").ClickAsync();
+        await Button("Apply").ClickAsync();
+        await RunningWorker.UntilAsync(provision, "cluster-7", job => job is { IsUndone: true, EndsAs: null });
+    }
+
+    [TestCase("run", true)]
+    [TestCase("skip", false)]
+    public async Task An_operator_ends_a_job_by_force(string undo, bool isUndone)
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
+        JobQueue provision = new(fleet["east1"], "provision");
+
+        await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-8");
+        await Button("End by force").ClickAsync();
+        await Tab.Locator("dialog select").SelectOptionAsync(undo);
+        await Button("Dry run").ClickAsync();
+        await Button("Apply").ClickAsync();
+
+        await RunningWorker.UntilAsync(provision, "cluster-8", job => job.State == JobState.Cancelled);
+        Assert.That((await provision.GetAsync("cluster-8"))!.Info.IsUndone, Is.EqualTo(isUndone));
+    }
+
+    [Test]
     public async Task A_long_timeline_is_cut_and_keeps_the_step_that_has_failed()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
@@ -249,13 +290,14 @@ internal sealed class JobTests : BrowserTest
         await RunUntilAsync(
             bulk,
             status => status.Dead == 1,
-            async (job, _) =>
-            {
-                await Task.WhenAll(
-                    Enumerable.Range(0, 249).Select(i => job.StepAsync($"{i}", _ => Task.CompletedTask))
-                );
-                await job.StepAsync("last", token => job.FailAsync("no", retry: false, token));
-            }
+            (claim, _) =>
+                claim.RunWorkflowAsync(async job =>
+                {
+                    await Task.WhenAll(
+                        Enumerable.Range(0, 249).Select(i => job.StepAsync($"{i}", _ => Task.CompletedTask))
+                    );
+                    await job.StepAsync("last", _ => Task.FromException(new JobFailedException("no")));
+                })
         );
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=bulk&id=0");
         await Expect(View).ToContainTextAsync("200 of 250 steps");
@@ -286,6 +328,12 @@ internal sealed class JobTests : BrowserTest
     }
 
     [TestCase("""{"action":"cancel","queue":"mail","id":"later\nnone","apply":true}""", HttpStatusCode.NotFound)]
+    [TestCase(
+        """{"action":"signal","queue":"mail","id":"later","signalKind":"a","signalId":"1","value":"yes","apply":true}""",
+        HttpStatusCode.BadRequest
+    )]
+    [TestCase("""{"action":"skip-undo","queue":"mail","id":"later","apply":true}""", HttpStatusCode.Conflict)]
+    [TestCase("""{"action":"terminate","queue":"mail","id":"later","apply":true}""", HttpStatusCode.BadRequest)]
     [TestCase("""{"action":"cancel-all","queue":"mail","apply":true}""", HttpStatusCode.BadRequest)]
     [TestCase("""{"action":"delete-all","queue":"mail","state":"waiting","apply":true}""", HttpStatusCode.BadRequest)]
     [TestCase("""{"action":"pause-schedule","queue":"mail","id":"none","apply":true}""", HttpStatusCode.NotFound)]

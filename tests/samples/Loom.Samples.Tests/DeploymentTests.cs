@@ -21,8 +21,9 @@ public sealed class DeploymentTests
         (
             "Provisioner.cs",
             "await job.StepAsync(\"install\"",
-            "await job.StepAsync(\"harden\", ct => DoAsync(\"harden\", ct)); await job.StepAsync(\"install\""
+            "if (job.IsVersionAtLeast(2)) { await job.StepAsync(\"harden\", ct => DoAsync(\"harden\", ct)); } await job.StepAsync(\"install\""
         ),
+        ("Provisioner.cs", "internal sealed class Provisioner", "[JobVersion(2)] internal sealed class Provisioner"),
         ("Program.cs", "app.Run();", "Story.Map(app, provisioning); app.Run();"),
     ];
 

@@ -57,9 +57,26 @@ export function set({ name, value, allowed }) {
   open(`Change ${name}`, { kind: "set", name }, fields, effect);
 }
 
-/** There is nothing to choose, so the dry run begins at once. */
-export function steer(title, request) {
-  open(title, { kind: "steer", ...request }, [], (_, { effect }) => effect.split("\n").map((line) => note("plain", line)));
+/** Without fields there is nothing to choose, so the dry run begins at once. */
+export function steer(title, request, fields = []) {
+  open(title, { kind: "steer", ...request }, fields, (_, { effect }) => effect.split("\n").map((line) => note("plain", line)));
+}
+
+/** One id for the dialog, so that a repeated Apply sends one signal. */
+export function signal(title, request, awaited) {
+  const signalId = crypto.getRandomValues(new Uint32Array(4)).join("-");
+  steer(title, { ...request, signalId }, [
+    field("Kind", { name: "signalKind", required: true, value: awaited }),
+    field("Value, as JSON", { name: "value", required: true, placeholder: '{"By":"ann"}' }),
+  ]);
+}
+
+export function terminate(title, request) {
+  const choices = [
+    ["run", "Undo its steps"],
+    ["skip", "Leave what its steps have done"],
+  ];
+  steer(title, request, [select("Undo", "undo", choices)]);
 }
 
 function open(title, fixed, fields, describe = plan) {

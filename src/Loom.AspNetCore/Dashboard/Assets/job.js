@@ -2,9 +2,11 @@
 import { h, card, table, heading, route, badge, note } from "./dom.js";
 import { count, moment, plural, size, span } from "./format.js";
 import { call } from "./api.js";
+import { signal, terminate } from "./actions.js";
+import { cluster } from "./cluster.js";
 import { fromBase64, toBase64, linesOf } from "./bytes.js";
 import { listing } from "./key.js";
-import { TONES, action, attempts, jobLink, undoOf, visible, waitsFor } from "./jobs.js";
+import { TONES, action, attempts, jobLink, remarkOn, visible, waitsFor } from "./jobs.js";
 
 export const job = ({ queue = "", id = "" }) => ({
   title: "Job",
@@ -32,7 +34,9 @@ export const job = ({ queue = "", id = "" }) => ({
   ],
 });
 
-function advice({ state, endsAs, awaitsUndo }) {
+function advice({ state, endsAs, awaitsUndo, isParked }) {
+  if (isParked)
+    return note("bad", h("b", "This job is parked. "), "Its last error says why. Nothing was undone, and a mended version continues it.");
   if (!awaitsUndo) return null;
   return endsAs
     ? note("bad", h("b", "The undo has failed. "), "What the job has done may still exist. A retry repeats only the undo.")
@@ -46,7 +50,7 @@ function textOf(text) {
 
 function facts(queue, job) {
   const rows = [
-    ["State", [badge(TONES[job.state], job.state), " ", undoOf(job)]],
+    ["State", [badge(TONES[job.state], job.state), " ", remarkOn(job)]],
     ["Waits for", job.state === "waiting" && waitsFor(job)],
     ["Kind", job.kind && visible(job.kind)],
     ["Child of", job.parent && job.parentQueue && jobLink(job.parentQueue, job.parent)],
@@ -61,6 +65,10 @@ function facts(queue, job) {
     ["Ended", job.ended && moment(job.ended)],
   ];
   const request = (name) => ({ action: name, queue, id: job.id });
+  const ask = (text, open) =>
+    cluster.now.root && h("button", { type: "button", onclick: () => open(`${text}: ${visible(job.id)}`) }, text);
+  const canEnd = !job.ended || (job.awaitsUndo && !job.parent);
+  const takesSignals = !job.ended && !job.endsAs && job.steps.total !== 0;
   return card(
     "Job",
     h(
@@ -71,7 +79,10 @@ function facts(queue, job) {
       "div.foot",
       ["dead", "cancelled"].includes(job.state) && action("Retry", request("retry")),
       job.state === "waiting" && job.due > Date.now() && action("Run now", request("retry")),
-      !job.endsAs && (!job.ended || (job.awaitsUndo && !job.parent)) && action("Cancel job", request("cancel")),
+      takesSignals && ask("Send signal", (title) => signal(title, request("signal"), job.steps.awaitedSignal)),
+      job.state === "dead" && job.endsAs && !job.parent && action("Skip undo", request("skip-undo")),
+      canEnd && !job.endsAs && action("Cancel job", request("cancel")),
+      canEnd && ask("End by force", (title) => terminate(title, request("terminate"))),
     ),
   );
 }

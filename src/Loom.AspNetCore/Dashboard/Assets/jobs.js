@@ -20,12 +20,15 @@ export const attempts = (job) => [
 ];
 export const action = (text, request, subject = visible(request.id ?? request.queue), disabled = false) =>
   cluster.now.root && h("button", { type: "button", disabled, onclick: () => steer(`${text}: ${subject}`, request) }, text);
-export const undoOf = ({ state, endsAs, isUndone }) =>
-  endsAs
-    ? badge(...(state === "dead" ? ["bad", "undo failed"] : ["warn", "being undone"]))
-    : isUndone && badge("plain", "undone");
+
+export function remarkOn({ state, endsAs, isUndone, isParked }) {
+  if (isParked) return badge("bad", "parked");
+  if (endsAs) return state === "dead" ? badge("bad", "undo failed") : badge("warn", "being undone");
+  return isUndone && badge("plain", "undone");
+}
 
 export function waitsFor(job) {
+  if (job.isParked) return "a mended version";
   if (job.waitsFor) return visible(job.waitsFor);
   if (job.due > Date.now()) return job.attempts > 0 ? "its next attempt" : "its time";
   return job.orderKey || job.concurrencyKey ? "a worker, or other jobs of its key" : "a worker";
@@ -77,7 +80,7 @@ function jobCard({ name: queue, paused }, filter, skip, list, marked, draw) {
     });
   const columns = [
     verb && cluster.now.root && ["Choose", mark],
-    ["Job", (job) => [jobLink(queue, job.id), undoOf(job) && [" ", undoOf(job)]]],
+    ["Job", (job) => [jobLink(queue, job.id), remarkOn(job) && [" ", remarkOn(job)]]],
     ["Worker", (job) => visible(job.worker ?? "–")],
     ["Attempts", attempts, "number"],
     ["Kind", (job) => visible(job.kind ?? "–")],

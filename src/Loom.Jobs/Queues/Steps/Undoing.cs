@@ -1,56 +1,21 @@
-using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
-
 namespace Loom.Jobs;
 
 /// <summary>
-/// Takes a job back: it cancels the open children, and then undoes what has finished, the last first (J13). Only the
-/// handler has the functions that undo. So it runs again on the journal, until it has named the step.
+/// Runs the undos of a job whose workflow has ended, the last step first (J13). Only the workflow has the functions that
+/// undo, so they come from its replay.
 /// </summary>
-internal sealed class Undoing(HandlerRun run, Func<Task> handler)
+internal sealed class Undoing(JobContext job, Journal journal, Replay replay, StepRunner runner)
 {
-    /// <summary>A loop that polls would never end with defaults.</summary>
-    private const int MostLeftOut = 20_000;
+    private readonly HeldJob held = job.Held;
 
-    private readonly HeldJob held = run.Held;
-    private readonly Journal journal = run.Journal;
-    private readonly StepCalls calls = run.Calls;
-
-    // Calls without an end: those that a new version has added, or that the job has not passed.
-    private readonly List<StepCall> unended = [];
-    private int leftOut;
+    // The key of the one undo that a caller has asked to skip.
     private string? skipped;
-    private Task? running;
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
 
-    /// <summary>A child that has ended, with all that it may have stored.</summary>
-    public static JobRecord ChildOf(StepRecord entry) =>
-        JobRecord.Read(entry.Child) with
-        {
-            Round = entry.ChildRound,
-            HasSteps = true,
-            HasProgress = true,
-        };
-
-    public async Task RunAsync()
-    {
-        try
-        {
-            await journal.ReadAsync().ConfigureAwait(false);
-            await CancelChildrenAsync().ConfigureAwait(false);
-            run.Halt(await UndoAllAsync().ConfigureAwait(false));
-        }
-        // The run throws it again.
-        catch (Exception exception)
-        {
-            run.HaltFor(exception);
-        }
-
-        run.Halt(null, new OperationCanceledException(held.Token));
-    }
-
-    /// <summary>Null: the run was cut short.</summary>
-    private async Task<RunEnd?> UndoAllAsync()
+    /// <summary>Returns how the claim ends, or null if the worker stops or has lost the job.</summary>
+    /// <param name="maySkip">False if the caller's last skip was for something else.</param>
+    public async Task<RunEnd?> RunAsync(bool maySkip)
     {
         // A step whose end was never recorded is the last one.
         List<StepRecord> all =
@@ -65,50 +30,34 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         }
 
         Queue<StepRecord> due = new(all.Where(entry => entry.AwaitsUndo));
-        StepRecord? failed = due.FirstOrDefault(HasFailed);
-
-        // A skip is for the one undo that comes next. Any write of this round shows that it was used.
-        skipped = all.TrueForAll(entry => entry.Round < held.Record.SkipsUndoBefore) ? due.FirstOrDefault()?.Key : null;
-        while (failed is null && due.TryPeek(out StepRecord? first))
+        if (due.FirstOrDefault(HasFailed) is { } failed)
         {
-            StepRecord entry = journal.Entries.Find(first.Key)!;
-            if (run.IsHalted || run.Stop.IsCancellationRequested)
+            return PutAside(failed);
+        }
+
+        // Any write of this round shows that the skip was used.
+        if (maySkip && all.TrueForAll(entry => entry.Round < held.Record.SkipsUndoBefore))
+        {
+            // An undo that kills its workers has no recorded failure. It is the one that comes next.
+            StepRecord? asked = due.FirstOrDefault(entry => entry.Undo == JobUndoState.Failed) ?? due.FirstOrDefault();
+            skipped = asked?.Key;
+            if (asked is { Kind: JobStepKind.Child } && asked != due.Peek())
+            {
+                // A child has failed to undo itself while later steps of this job ran.
+                due = new([asked]);
+            }
+        }
+
+        while (due.Count > 0)
+        {
+            if (held.Token.IsCancellationRequested || job.WorkerStop.IsCancellationRequested)
             {
                 return null;
             }
 
-            if (!entry.AwaitsUndo || HasFailed(entry))
+            if (await UndoFirstAsync(due).ConfigureAwait(false) is { } end)
             {
-                (_, failed) = (due.Dequeue(), entry.AwaitsUndo ? entry : null);
-            }
-            else if (entry.Kind == JobStepKind.Child)
-            {
-                await InChunksAsync(SideBySide(due), UndoChildAsync).ConfigureAwait(false);
-                return RunEnd.Waiting("the undo of its children", null, journal.Entries.Revision);
-            }
-            else if (entry.DueAt > Now && entry.Round == held.Record.Round)
-            {
-                return RunEnd.Waiting($"the undo of the {entry.Subject}", entry.DueAt, journal.Entries.Revision);
-            }
-            else if (entry.Key == skipped)
-            {
-                await journal
-                    .WriteAsync(
-                        entry with
-                        {
-                            Undo = JobUndoState.Done,
-                            UndoneAt = Now,
-                            Error = "A caller has skipped the undo.",
-                        }
-                    )
-                    .ConfigureAwait(false);
-            }
-            else
-            {
-                // A step must not run with the default of another.
-                StepCall? call = await ReachAsync(entry).ConfigureAwait(false);
-                call = entry.State == JobState.Done || leftOut == 0 ? call : null;
-                await new StepWork(run).UndoAsync(entry, call, Unknown(entry, call)).ConfigureAwait(false);
+                return end;
             }
         }
 
@@ -116,19 +65,14 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         bool isUndone = journal.Entries.All.Exists(entry =>
             entry is { Undo: JobUndoState.Done } and ({ State: JobState.Done } or { Kind: JobStepKind.Step })
         );
-        return failed is not null
-            ? RunEnd.PutAside(
-                $"The undo of the {failed.Subject} has failed. A retry repeats only the undo. If you undo it by hand, skip it. {failed.Error}",
-                true
-            )
-            : new("undone", (job, now) =>
-                job.Ended(job.EndsAs!.Value, now) with
-                {
-                    HasUndo = false,
-                    IsUndone = isUndone,
-                }
-            );
+        return RunEnd.Undone(isUndone);
     }
+
+    public static RunEnd PutAside(StepRecord failed) =>
+        RunEnd.PutAside(
+            $"The undo of the {failed.Subject} has failed. A retry repeats only the undo. If you undo it by hand, skip it. {failed.Error}",
+            hasUndo: true
+        );
 
     /// <summary>The last children, as far as each was called before any of them had ended. None rests on another.</summary>
     private static IEnumerable<StepRecord> SideBySide(IEnumerable<StepRecord> lastFirst)
@@ -145,173 +89,60 @@ internal sealed class Undoing(HandlerRun run, Func<Task> handler)
         }
     }
 
-    private static async Task InChunksAsync(IEnumerable<StepRecord> entries, Func<StepRecord, Task> change)
+    /// <summary>Does the next thing for the first entry. Returns how the claim ends, or null if it can go on.</summary>
+    private async Task<RunEnd?> UndoFirstAsync(Queue<StepRecord> due)
     {
-        foreach (StepRecord[] some in entries.Chunk(SharedEntries.MostInEntry))
+        StepRecord entry = journal.Entries.Find(due.Peek().Key)!;
+        if (!entry.AwaitsUndo)
         {
-            await Task.WhenAll(some.Select(change)).ConfigureAwait(false);
+            due.Dequeue();
         }
+        else if (HasFailed(entry))
+        {
+            return PutAside(entry);
+        }
+        else if (entry.Kind == JobStepKind.Child)
+        {
+            foreach (StepRecord[] some in SideBySide(due).Chunk(SharedEntries.MostInEntry))
+            {
+                await Task.WhenAll(some.Select(UndoChildAsync)).ConfigureAwait(false);
+            }
+
+            return RunEnd.Waiting("the undo of its children", null, journal.Entries.Revision);
+        }
+        else if (entry.DueAt > Now && entry.Undo == JobUndoState.Running && entry.Round == held.Record.Round)
+        {
+            return RunEnd.Waiting($"the undo of the {entry.Subject}", entry.DueAt, journal.Entries.Revision);
+        }
+        else if (entry.Key == skipped)
+        {
+            StepRecord done = entry with
+            {
+                Undo = JobUndoState.Done,
+                UndoneAt = Now,
+                Error = "A caller has skipped the undo.",
+            };
+            await journal.WriteStepAsync(done, null).ConfigureAwait(false);
+        }
+        else
+        {
+            await runner.UndoAsync(entry, replay.Find(entry)).ConfigureAwait(false);
+        }
+
+        return null;
     }
 
     private bool HasFailed(StepRecord entry) => entry.Undo == JobUndoState.Failed && entry.Round == held.Record.Round;
 
-    private Task UndoChildAsync(StepRecord entry) =>
-        journal.EnqueueAsync(
-            entry with
-            {
-                Undo = JobUndoState.Running,
-            },
-            ChildOf(entry).Revived(Now) with
-            {
-                EndsAs = JobState.Cancelled,
-                OrderKey = null,
-                SkipsUndoBefore = entry.Key == skipped ? entry.ChildRound + 1 : 0,
-            },
-            []
-        );
-
-    private async Task CancelChildrenAsync()
+    private Task UndoChildAsync(StepRecord entry)
     {
-        while (
-            journal.Entries.All.FindAll(entry =>
-                entry is { Kind: JobStepKind.Child, State: JobState.Waiting, IsCancelled: false }
-            )
-                is [_, ..] open
-        )
+        JobRecord child = entry.ChildRecord().Revived(Now) with
         {
-            await InChunksAsync(open, CancelAsync).ConfigureAwait(false);
-            await journal.ReadAsync().ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>If the child changes meanwhile, nothing is written. The caller tries again.</summary>
-    private async Task CancelAsync(StepRecord entry)
-    {
-        (JobKeys keys, string id) = (journal.KeysOf(entry), journal.ChildId(entry.Name));
-        JobReads reads = new(JobReads.RunnerOf(held.Store, ReadConsistency.AtLeast(new(entry.ModRevision))), keys);
-        (StoredJob? child, _, _) = await reads.JobAsync(id, [], held.Token).ConfigureAwait(false);
-        entry = entry with { IsCancelled = true };
-        await (
-            child is { Record: { IsOpen: true } record } && record.Nonce == JobRecord.Read(entry.Child).Nonce
-                ? journal.WriteAsync(
-                    entry,
-                    [child.Unchanged],
-                    [.. JobWrites.Move(keys, id, child, record.Stopping(JobState.Cancelled), Now)]
-                )
-                : journal.WriteAsync(
-                    entry with
-                    {
-                        State = JobState.Dead,
-                        MayFail = false,
-                        Error = "The child's record is lost.",
-                    },
-                    [journal.HasNoOutcome(entry)]
-                )
-        ).ConfigureAwait(false);
-    }
-
-    /// <summary>Runs the handler until it asks for a step. Null: it does not. No step begins meanwhile.</summary>
-    private async Task<StepCall?> ReachAsync(StepRecord wanted)
-    {
-        if (running is null)
-        {
-            run.Follow(running = HandlerRun.StartAsync(handler));
-        }
-
-        for (bool wasQuiet = false; ; )
-        {
-            AsyncStateTracker.Token seen = calls.Changed.CurrentState;
-            while (calls.TakeFresh() is { } fresh)
-            {
-                Examine(fresh);
-            }
-
-            if (calls.Find(wanted) is { } call)
-            {
-                return call;
-            }
-
-            if (calls.TryDeliver(out _) || (wasQuiet && TryLeaveOut(wanted)))
-            {
-                continue;
-            }
-
-            if (running.IsCompleted)
-            {
-                return running.Exception?.InnerException is { } thrown && JobValues.IsForOtherVersion(thrown)
-                    ? throw thrown
-                    : null;
-            }
-
-            // A branch may await something that is no step.
-            Task changed = calls.Changed.WaitNextAsync(seen, held.Token).AsTask();
-            await changed
-                .WaitAsync(calls.HasOpen ? StepCalls.LateCallTimeout : Timeout.InfiniteTimeSpan)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            held.Token.ThrowIfCancellationRequested();
-            wasQuiet |= !changed.IsCompleted;
-            if (!changed.IsCompleted && !calls.StopAwaitingCalls() && !TryLeaveOut(wanted))
-            {
-                return null;
-            }
-        }
-    }
-
-    /// <summary>
-    /// A call that a new version has added may stand before the wanted step. One that came after that step's end does not.
-    /// It may also be a call beside it, so the other branches get their time first.
-    /// </summary>
-    private bool TryLeaveOut(StepRecord wanted)
-    {
-        int place = unended.FindIndex(call =>
-            call.After.CompareTo(wanted.Order) < 0
-            && (journal.Entries.Find(call.Key)?.After ?? default).CompareTo(wanted.Order) < 0
-        );
-        if (place < 0 || leftOut++ >= MostLeftOut)
-        {
-            return false;
-        }
-
-        StepCall added = unended[place];
-        unended.RemoveAt(place);
-        calls.LeaveOut(added);
-        return true;
-    }
-
-    private void Examine(StepCall call)
-    {
-        if (journal.Entries.Find(call.Key) is { HasEnded: true } entry)
-        {
-            calls.NoteEnded(call, entry);
-        }
-        else
-        {
-            unended.Add(call);
-        }
-    }
-
-    private Exception Unknown(StepRecord entry, StepCall? call)
-    {
-        if (entry.State != JobState.Done && leftOut > 0)
-        {
-            return new FailedByStepException(
-                $"The {entry.Subject} may have done its work, and this version cannot run it again for its result. Check what it has done.",
-                retries: false
-            );
-        }
-
-        Exception? thrown = running?.Exception?.InnerException;
-        string defaults = leftOut > 0 ? "Calls that the job has not finished gave their defaults. " : "";
-        return new InvalidOperationException(
-            call is not null
-                ? $"The {entry.Subject} has no undo in this version. Deploy a version that has it."
-                : $"The handler has not come to the {entry.Subject}, so its undo is unknown. "
-                    + (
-                        thrown is null
-                            ? "Deploy a version that has this step."
-                            : $"{defaults}Mend what the handler has thrown: {thrown.Message}"
-                    ),
-            thrown
-        );
+            EndsAs = JobState.Cancelled,
+            Termination = held.Record.Termination,
+            OrderKey = null,
+            SkipsUndoBefore = entry.Key == skipped ? entry.ChildRound + 1 : 0,
+        };
+        return journal.EnqueueAsync(entry with { Undo = JobUndoState.Running }, child, []);
     }
 }

@@ -89,6 +89,22 @@ internal sealed class Claimer(WorkerParts worker)
         };
     }
 
+    /// <summary>A child never begins once an ancestor is stopped, even if that stop has not reached it yet. It is stopped instead (J13).</summary>
+    private Transaction UnlessStopped(Transaction claim, StoredJob child, DateTimeOffset now)
+    {
+        Compare[] noneIsStopped = [.. child.Record.StopKeys!.Split('\n').Select(key => Missing(key))];
+        Transaction stop = new(
+            [child.Unchanged],
+            JobWrites.Move(keys, child.Id, child, child.Record.StoppedByParent(), now),
+            []
+        );
+        return new(
+            [.. claim.Compares, .. noneIsStopped],
+            claim.Success,
+            [new NestedOperation(new(noneIsStopped, [], [new NestedOperation(stop)]))]
+        );
+    }
+
     /// <summary>A pause, a new limit and each claim under a limit write a key of the control, and so refuse an older view (J8).</summary>
     private Transaction Claims(TakenJobs taken, List<JobRecord> begun, long lease, DateTimeOffset now)
     {
@@ -98,7 +114,12 @@ internal sealed class Claimer(WorkerParts worker)
             Compare[] isFree = record.ConcurrencyKey is null
                 ? [job.Unchanged]
                 : [job.Unchanged, Missing(keys.SlotOf(record))];
-            claims.Add(new NestedOperation(new(isFree, JobWrites.Move(keys, job.Id, job, record, now), [])));
+            Transaction claim = new(isFree, JobWrites.Move(keys, job.Id, job, record, now), []);
+            claims.Add(
+                new NestedOperation(
+                    job.Record is { StopKeys: not null, EndsAs: null } ? UnlessStopped(claim, job, now) : claim
+                )
+            );
         }
 
         if (taken.Control.IsLimited)

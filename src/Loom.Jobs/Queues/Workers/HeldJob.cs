@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using System.Security.Cryptography;
 using Loom.Store.Locks;
 using Loom.Store.Model;
 using Loom.Store.Records;
@@ -34,7 +35,7 @@ internal sealed class HeldJob : IAsyncDisposable
     public HeldJob(WorkerParts worker, WorkerLease.Registration self, StoredJob job, JobRecord waited)
     {
         (Worker, lease, epoch, stored, Record) = (worker, self.Lease, self.Epoch, job, job.Record);
-        (changedAt, DueAt) = (job.ModRevision, waited.DueSince);
+        (changedAt, Waited) = (job.ModRevision, waited);
         leaseLost = lease.Lost.UnsafeRegister(static held => ((HeldJob)held!).NoteLost(isGone: false), this);
         worker.View.Hold(this);
     }
@@ -57,8 +58,8 @@ internal sealed class HeldJob : IAsyncDisposable
     /// <summary>As it was claimed.</summary>
     public JobRecord Record { get; }
 
-    /// <summary>Since when the job could have run. Null: unknown, as after a takeover.</summary>
-    public DateTimeOffset? DueAt { get; }
+    /// <summary>The record before the claim, which says what the job has waited for.</summary>
+    public JobRecord Waited { get; }
 
     /// <summary>How the holder has ended the claim, in the words of the metrics. Null: it has not.</summary>
     public string? Outcome { get; private set; }
@@ -95,8 +96,26 @@ internal sealed class HeldJob : IAsyncDisposable
 
     public bool WroteProgress { get; set; }
 
+    /// <summary>Whether this claim has taken the job further. An attempt that fails after that counts as the first.</summary>
+    public bool HasProgressed { get; set; }
+
+    /// <summary>The record with the changes that others have made since the claim.</summary>
+    public JobRecord Newest => stored.Record;
+
+    public long SignalsSent => Newest.Signals;
+
+    /// <summary>The <see cref="JobRecord.StopKeys"/> of a child that is called now. One that cleans up has none.</summary>
+    public string? StopKeysOfChildren =>
+        Record.EndsAs is null ? $"{Record.StopKeys}\n{Keys.StopKeyOf(Record)}".TrimStart('\n') : null;
+
     /// <summary>Reads that see the claim, and each change that the holder has heard of.</summary>
     public JobReads Reads => new(JobReads.RunnerOf(Store, ReadConsistency.AtLeast(new(ChangedAt))), Keys);
+
+    /// <summary>A hash that is the same in each run of the job, also after a restore.</summary>
+    public byte[] HashOf(string part) =>
+        SHA256.HashData(KeyText.Bytes($"{Record.Nonce} {Record.Restarts} {Id}\t{part}"));
+
+    public string IdempotencyKeyOf(string part) => Convert.ToHexStringLower(HashOf(part), 0, 16);
 
     /// <summary>The job as it is at a revision. Null: it is neither ready nor running.</summary>
     public void See(StoredJob? job, long revision)
@@ -117,7 +136,7 @@ internal sealed class HeldJob : IAsyncDisposable
             bool stops = job.Record.EndsAs != stored.Record.EndsAs;
             (stored, changedAt) = (job, revision);
 
-            // With steps, their loop cancels sooner if it can. But a handler that computes after a step has the loop's thread.
+            // A workflow's run cancels its steps sooner where it can.
             if (stops)
             {
                 Cancel(Changed is null ? TimeSpan.Zero : Worker.Options.DrainTimeout);
@@ -314,6 +333,7 @@ internal sealed class HeldJob : IAsyncDisposable
                     ? await KeeperAsync(lostKeepers, token).ConfigureAwait(false)
                     : LeaseId.None;
                 List<Operation> writes = JobWrites.Move(Keys, Id, known, next, now, keeper.Number);
+                writes.AddRange(end.Writes?.Invoke(next) ?? []);
 
                 // The fence shows a replica that this is a worker's write, whose enqueues may use the reserve (J5).
                 Compare[] guards = own.Success.Count == 0 ? [known.Unchanged] : [Stands, known.Unchanged];
@@ -351,10 +371,12 @@ internal sealed class HeldJob : IAsyncDisposable
     {
         if (known.Record.EndsAs != Record.EndsAs)
         {
-            end =
-                end.Outcome == RunEnd.Done
-                    ? throw Refusal("was cancelled, or has passed its deadline")
-                    : RunEnd.GivenBack;
+            end = end.IsCompletion ? throw Refusal("was cancelled, or has passed its deadline") : RunEnd.GivenBack;
+        }
+
+        if (end.SignalsSeen < known.Record.Signals)
+        {
+            throw new SignalArrivedException();
         }
 
         JobRecord next = end.Change(
@@ -426,3 +448,6 @@ internal sealed class HeldJob : IAsyncDisposable
         }
     }
 }
+
+/// <summary>A signal has come while the workflow returned. The job is given back, and its next run decides with that signal.</summary>
+internal sealed class SignalArrivedException : Exception;

@@ -24,6 +24,14 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         await using (held.ConfigureAwait(false))
         {
             stop.Begun.ThrowIfCancellationRequested();
+            if (held.Record is { EndsAs: not null, HasSteps: false })
+            {
+                // It was stopped before it began. Giving it back ends it.
+                returned();
+                await EndAsync(RunEnd.GivenBack).ConfigureAwait(false);
+                return;
+            }
+
             JobMetrics? metrics = JobMetrics.Of(held.Store) is { IsEnabled: true } wanted ? wanted : null;
             metrics?.Began(held);
             long began = Stopwatch.GetTimestamp();
@@ -57,7 +65,6 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
                 ? Task.Run(() => handler(job, held.Token), CancellationToken.None)
                 : handler(job, held.Token);
             await WaitAsync(running).ConfigureAwait(false);
-            await job.Run.FinishAsync().ConfigureAwait(false);
             return null;
         }
         // Whatever a handler throws fails its job, not the worker.
@@ -108,11 +115,19 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
                 // No request can hold the result. Given back, the job would run for ever.
                 await EndAsync(NotStored(refusal)).ConfigureAwait(false);
             }
+            catch (Exception thrown) when (job.Workflow?.End?.Commit is not null && IsOwnFault(thrown))
+            {
+                await EndAsync(Left(WorkflowFaults.Threw(thrown))).ConfigureAwait(false);
+            }
             catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
             {
                 // This worker's user may not write to the queue of the job's parent. Another one's may.
                 await EndAsync(Left(refusal)).ConfigureAwait(false);
             }
+        }
+        catch (SignalArrivedException)
+        {
+            // Disposing of the claim gives the job back.
         }
         catch (FenceLostException)
         {
@@ -129,8 +144,17 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         }
     }
 
-    private ValueTask<TransactionResult> EndAsync(RunEnd? end) =>
-        end is null ? default : held.EndAsync(end, HeldJob.Nothing, CancellationToken.None);
+    /// <summary>Whether the writes of a completion have failed for a reason that the next run would meet again.</summary>
+    private static bool IsOwnFault(Exception thrown) =>
+        thrown is LoomException refusal
+            ? refusal is { Outcome: WriteOutcome.NotApplied, MayRetryIfIdempotent: false } and not FenceLostException
+                && !JobRunner.CanBeMended(refusal)
+            : thrown is not (SignalArrivedException or OperationCanceledException or ObjectDisposedException);
+
+    private Task EndAsync(RunEnd? end) =>
+        end is null
+            ? Task.CompletedTask
+            : job.CommitAsync(end.Commit, (own, ct) => held.EndAsync(end, own, ct), CancellationToken.None);
 
     /// <summary>Null: the claim has ended, or the job is given back.</summary>
     private RunEnd? EndOf(Exception? exception)
@@ -145,12 +169,19 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             return null;
         }
 
-        if (job.Run.End is { } end)
+        if (job.Workflow?.End is { } end)
         {
             return end;
         }
 
-        if (!isLoaded && exception is LoomException { Code: LoomErrorCode.Corruption })
+        // A middleware may have swallowed the exception, or skipped the workflow.
+        exception = isOverTime ? exception : job.Workflow?.Failure ?? exception;
+        if (exception is null && (job.Workflow is not null || held.Record.HasSteps))
+        {
+            exception = WorkflowFaults.NoWorkflow();
+        }
+
+        if ((!isLoaded || job.Workflow is not null) && exception is LoomException { Code: LoomErrorCode.Corruption })
         {
             return RunEnd.PutAside(exception.Message, hasUndo: false);
         }
@@ -160,7 +191,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             return job.Completion();
         }
 
-        if (JobValues.IsForOtherVersion(exception))
+        if (JobValues.IsForOtherVersion(exception) || exception is WorkflowFaultException)
         {
             return Left(exception!);
         }
@@ -185,22 +216,22 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             : Failed(exception);
     }
 
-    private RunEnd NotStored(Exception refusal) =>
-        job.Run.Mistake($"The job's result {JobValues.WhyNotStored(refusal)}");
+    private RunEnd NotStored(Exception refusal)
+    {
+        string error = $"The job's result {JobValues.WhyNotStored(refusal)}";
+        return job.Workflow is null
+            ? RunEnd.PutAside($"{error} Mend the cause and retry the job.", hasUndo: false)
+            : Left(new WorkflowFaultException(error));
+    }
 
     private RunEnd Left(Exception exception)
     {
-        Log.JobLeft(held.Id, held.Keys.Queue, exception.Message);
+        Log.JobParked(held.Id, held.Keys.Queue, exception.Message);
         held.Worker.View.NoteUnreadable(held.Id, held.Record);
-        string? signal = (exception as UnreadableJobException)?.Signal;
-        string advice =
-            exception is LoomException { Code: LoomErrorCode.PermissionDenied } ? " Then retry the job."
-            : signal is null ? ""
-            : " Or send the signal again, with a value that this version can read.";
-        return RunEnd.Unreadable(
-            $"The worker {held.Record.Worker} has left the job: {exception.Message}{advice}",
-            signal
-        );
+        string advice = exception is LoomException { Code: LoomErrorCode.PermissionDenied }
+            ? " Then retry the job."
+            : "";
+        return RunEnd.Parked($"The worker {held.Record.Worker} has parked the job: {exception.Message}{advice}");
     }
 
     private RunEnd Failed(Exception? exception)

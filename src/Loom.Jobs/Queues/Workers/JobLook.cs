@@ -11,6 +11,8 @@ internal sealed class JobLook(WorkerParts worker)
     // A job with more old timers than one transaction takes gets a further look.
     private const int MostTimers = 8;
 
+    private static readonly TimeSpan ClearsSuspicionAfter = TimeSpan.FromHours(1);
+
     private readonly JobKeys keys = worker.Keys;
     private readonly JobReads local = new(JobReads.RunnerOf(worker.Store, ReadConsistency.Local), worker.Keys);
 
@@ -89,6 +91,12 @@ internal sealed class JobLook(WorkerParts worker)
             .ConfigureAwait(false);
         bool runs = job?.State == JobState.Running;
         bool isWoken = ((RangeResult)counts[0]).TotalCount > 0 && !runs;
+        if (isWoken && job?.Record is { IsOpen: true, EndsAs: not null, HasSteps: true, WaitsFor: null })
+        {
+            // Before its wake key goes, so that another worker repeats this if it fails.
+            await worker.Queue.StopChildrenAsync(id, job.Record, stop).ConfigureAwait(false);
+        }
+
         List<Compare> conditions = [.. StoredJob.ConditionsOf(keys, id, job)];
         List<Operation> writes =
         [
@@ -142,7 +150,7 @@ internal sealed class JobLook(WorkerParts worker)
 
     /// <summary>
     /// Only the worker knew what it had written. It may write until this is applied, so the store chooses the branch.
-    /// Progress clears the suspicion, and a worker that is back had only lost its lease (J4).
+    /// Progress resets the attempts, and a worker that is back had only lost its lease (J4).
     /// </summary>
     private NestedOperation Takeover(StoredJob job, DateTimeOffset now)
     {
@@ -153,29 +161,36 @@ internal sealed class JobLook(WorkerParts worker)
                 JobKeys.WorkerOf(one) is { } id && !worker.View.Lives(id)
             ),
         ];
-        List<Operation> Free(JobRecord running, string[] suspects, bool counts)
+        List<Operation> Free(JobRecord running, bool hasProgressed)
         {
+            // A job that has worked for so long did not kill the earlier workers at once, as one that crashes does.
+            string[] suspects = hasProgressed && now - record.ClaimedAt > ClearsSuspicionAfter ? [] : dead;
             JobRecord free =
                 record.WorkerId == worker.Id
                     ? running.GivenBack()
-                    : (counts ? running : running.GivenBack()).Orphaned(
+                    : running.Orphaned(
                         [.. suspects, $"{record.WorkerId:x}"],
+                        hasProgressed,
                         worker.Options.RepeatedCrashDelay,
                         now
                     );
             return JobWrites.Move(keys, job.Id, job, worker.Kept(free, now), now);
         }
 
+        JobRecord progressed = record with { HasProgress = true, Attempts = Math.Min(record.Attempts, 1) };
         Transaction withoutSteps = new(
             [ModRevision(keys.DataOf(record)[JobWrites.Progress]) < job.CreateRevision],
-            Free(record, dead, counts: true),
-            Free(record with { HasProgress = true }, [], counts: true)
+            Free(record, hasProgressed: false),
+            Free(progressed, hasProgressed: true)
         );
+
+        // The attempts of steps are their own, so this death uses none of the job's.
+        JobRecord withSteps = progressed with { HasSteps = true, Attempts = record.WorkerId == worker.Id ? 1 : 0 };
         return new(
             new(
                 [ModRevision(keys.StepsOf(record).All) < job.CreateRevision],
                 [new NestedOperation(withoutSteps)],
-                Free(record with { HasProgress = true, HasSteps = true }, [], counts: false)
+                Free(withSteps, hasProgressed: true)
             )
         );
     }

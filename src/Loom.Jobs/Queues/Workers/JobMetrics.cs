@@ -62,7 +62,7 @@ internal sealed class JobMetrics(Meter meter)
 
     public void Began(HeldJob held)
     {
-        if (held.DueAt is { } due)
+        if (held.Waited.DueSince is { } due)
         {
             wait.Record(
                 Math.Max(0, (held.Store.Time.GetUtcNow() - due).TotalSeconds),

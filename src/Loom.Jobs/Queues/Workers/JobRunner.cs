@@ -5,7 +5,7 @@ namespace Loom.Jobs;
 
 /// <summary>Runs a handler for each job that a worker claims.</summary>
 /// <param name="worker">Claims the jobs.</param>
-/// <param name="handler">Does one job. It calls <see cref="HandlerRun.DriveAsync"/> with the user's code.</param>
+/// <param name="handler">Does one job.</param>
 /// <param name="abandon">The process is about to end: jobs are given back, although their handlers still run.</param>
 internal sealed class JobRunner(
     JobWorker worker,

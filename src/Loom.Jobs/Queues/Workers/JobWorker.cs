@@ -159,9 +159,16 @@ internal sealed class JobWorker : IAsyncDisposable
             mostInEntry = Math.Min(Claimer.MostInEntry, mostInEntry + 1);
             return claims;
         }
-        catch (LoomException exception) when (count > 1 && SharedEntries.IsTooLarge(exception))
+        catch (LoomException exception) when (count > 1 && (SharedEntries.IsTooLarge(exception) || IsDenied(exception)))
         {
             mostInEntry = count / 2;
+            return [];
+        }
+        catch (LoomException exception) when (IsDenied(exception))
+        {
+            StoredJob child = taken.Jobs[0].Job;
+            Parts.Log.JobParked(child.Id, Parts.Keys.Queue, exception.Message);
+            Parts.View.Refuse(child);
             return [];
         }
         catch (LoomException exception)
@@ -170,5 +177,10 @@ internal sealed class JobWorker : IAsyncDisposable
             await Task.Delay(IdempotentRetry.Pause, token).ConfigureAwait(false);
             return [];
         }
+
+        // The claim of a child reads keys in the queue of its topmost job. Another worker's user may have that right.
+        bool IsDenied(LoomException exception) =>
+            exception.Code == LoomErrorCode.PermissionDenied
+            && taken.Jobs.Exists(one => one.Job.Record.StopKeys is not null);
     }
 }

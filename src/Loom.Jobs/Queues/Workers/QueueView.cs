@@ -79,6 +79,16 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     public void NoteUnreadable(string id, JobRecord job) =>
         Locked(() => unreadable[id] = (job.Nonce, job.EndsAs, job.Round));
 
+    /// <summary>As <see cref="NoteUnreadable"/>, for a job that is back among those to claim.</summary>
+    public void Refuse(StoredJob job)
+    {
+        lock (gate)
+        {
+            NoteUnreadable(job.Id, job.Record);
+            mirror.Jobs.Set(job.Id, mirror.Jobs.Find(job.Id));
+        }
+    }
+
     /// <summary>The claim has failed.</summary>
     /// <param name="job">As it was taken.</param>
     /// <param name="mayBeUnchanged">False: the mirror will hear of a change, and the job waits for that.</param>

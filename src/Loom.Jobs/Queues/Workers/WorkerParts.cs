@@ -17,6 +17,8 @@ internal sealed record WorkerParts(
 
     public long Id => Lease.WorkerId;
 
+    public ReplayCache Replays { get; } = new();
+
     public SharedEntries Shared { get; } = new(JobReads.RunnerOf(Store, null));
 
     /// <summary>The job as it stands now. If it is dead or cancelled, it has the time at which it is forgotten.</summary>
@@ -50,10 +52,7 @@ internal sealed record WorkerParts(
     /// <summary>The time of the next attempt of a job, a step or an undo. Null: it has failed for good.</summary>
     public DateTimeOffset? RetryAt(JobInfo job, Exception? failure)
     {
-        if (
-            job.Attempts >= job.MaxAttempts
-            || failure is StepFailedException or FailedByStepException { Retries: false }
-        )
+        if (job.Attempts >= job.MaxAttempts || failure is JobFailedException)
         {
             return null;
         }

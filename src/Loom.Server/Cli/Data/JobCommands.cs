@@ -33,11 +33,12 @@ internal static partial class JobCommands
             ),
             Change(
                 common,
-                new("cancel", "Cancel a job, or all that match, and undo their finished steps"),
+                new("cancel", "Cancel a job, or all that match, with their children, and undo their steps"),
                 (queue, id, token) => queue.CancelAsync(id, token),
-                "it has nothing left to stop or undo, or its undo has begun",
+                "it has nothing left to stop or undo, or it is being stopped; loom jobs terminate ends it by force",
                 (queue, filter, token) => queue.CancelAllAsync(filter, token)
             ),
+            Terminate(common),
             Change(
                 common,
                 new("skip-undo", "Count a failed undo as done by hand, and go on with the earlier ones"),
@@ -145,20 +146,43 @@ internal static partial class JobCommands
             }
             else
             {
-                JobDetails job = await RequireAsync(session, queue, id);
-                throw new CommandException(
-                    ExitCode.CompareFailed,
-                    $"the job {id} is {JobTable.Text(job.Info.State)}, and nothing was changed",
-                    fix
-                );
+                throw Unchanged(await RequireAsync(session, queue, id), fix);
             }
         }
     }
 
+    private static CommandException Unchanged(JobDetails job, string fix) =>
+        new(
+            ExitCode.CompareFailed,
+            $"the job {job.Info.Id} is {JobTable.Text(job.Info.State)}, and nothing was changed",
+            fix
+        );
+
+    private static Command Terminate(CommandLineOptions common)
+    {
+        Command command = new("terminate", "End a job and its children by force, where a cancel does not end it");
+        Option<bool> noUndo = new("--no-undo") { Description = "leave what its steps have done; this needs no worker" };
+        command.Add(noUndo);
+        return OnJob(common, command, writes: true, async (parsed, session, queue, id) =>
+        {
+            if (!await queue.TerminateAsync(id!, undo: !parsed.GetValue(noUndo), session.CancellationToken))
+            {
+                throw Unchanged(await RequireAsync(session, queue, id!), "it has ended; loom jobs remove forgets it");
+            }
+
+            session.Data.LineOrJson("OK", new JobChangeOutput(Changed: true));
+        });
+    }
+
     private static Command Signal(CommandLineOptions common)
     {
-        Command command = new("signal", "Send a job the value that it awaits; the first value stands");
-        Argument<string> name = command.Argument<string>("name", "the signal's name");
+        Command command = new("signal", "Send a job a signal; each call is a new one, unless you give --signal-id");
+        Argument<string> kind = command.Argument<string>(
+            "kind",
+            "the [JobKind] of the signal's type, or else the type's full name"
+        );
+        Option<string?> signalId = new("--signal-id") { Description = "the job ignores a second signal with this id" };
+        command.Add(signalId);
         Argument<string> value = command.Argument<string>("value", "its value, as JSON");
         return OnJob(common, command, writes: true, async (parsed, session, queue, id) =>
         {
@@ -167,7 +191,13 @@ internal static partial class JobCommands
             {
                 JsonDocument.Parse(json).Dispose();
                 await RequireAsync(session, queue, id!);
-                await queue.SignalAsync(id!, parsed.GetRequiredValue(name), json, session.CancellationToken);
+                await queue.SignalJsonAsync(
+                    id!,
+                    parsed.GetRequiredValue(kind),
+                    json,
+                    parsed.GetValue(signalId),
+                    session.CancellationToken
+                );
             }
             catch (JsonException)
             {
@@ -176,16 +206,20 @@ internal static partial class JobCommands
                     "put a text in double quotes"
                 );
             }
-            catch (ArgumentException exception) when (exception.ParamName == "name")
+            catch (ArgumentException exception) when (exception.ParamName == "kind")
             {
-                throw CommandException.Usage("this is not a signal's name", "loom jobs show says what the job awaits");
+                throw CommandException.Usage("this is not a signal's kind", "loom jobs show says what the job awaits");
+            }
+            catch (ArgumentException exception) when (exception.ParamName == "signalId")
+            {
+                throw CommandException.Usage("this is not a signal's id", "use 1 to 512 characters");
             }
             catch (LoomException refusal) when (refusal.Code == LoomErrorCode.SignalRefused)
             {
                 throw new CommandException(
                     ExitCode.CompareFailed,
                     refusal.Text,
-                    "loom jobs show lists the job's signals",
+                    "loom jobs show says what the job awaits",
                     LoomError.NameOf(refusal.Code)
                 );
             }

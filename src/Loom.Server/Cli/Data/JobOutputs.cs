@@ -26,6 +26,7 @@ internal sealed record JobOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Deadline,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? EndsAs,
     bool IsUndone,
+    bool IsParked,
     IReadOnlyList<JobFailureOutput> Failures
 ) : IJsonOutput
 {
@@ -51,6 +52,7 @@ internal sealed record JobOutput(
             JobTable.Text(job.Deadline),
             job.EndsAs is { } end ? JobTable.Text(end) : null,
             job.IsUndone,
+            job.IsParked,
             [
                 .. job.Failures.Select(one => new JobFailureOutput(
                     one.Attempt,

@@ -66,7 +66,7 @@ internal static class JobTable
             ("state", Text(info.State)),
             ("kind", Printable(info.Kind)),
             ("undo", Undo(info)),
-            ("waits for", Printable(info.WaitDescription)),
+            ("waits for", WaitsFor(info)),
             ("parent", Printable(info.ParentId)),
             ("order key", Printable(info.OrderKey)),
             ("concurrency", Printable(info.ConcurrencyKey)),
@@ -121,7 +121,7 @@ internal static class JobTable
             Printable(job.Worker),
             Printable(error.Length > ErrorColumn ? error[..ErrorColumn] + "…" : error),
             Printable(job.Kind),
-            Printable(job.WaitDescription),
+            WaitsFor(job),
         ];
     }
 
@@ -148,6 +148,9 @@ internal static class JobTable
             ],
             Printable
         );
+
+    private static string WaitsFor(JobInfo job) =>
+        job.IsParked ? "a mended version (parked)" : Printable(job.WaitDescription);
 
     private static string? Undo(JobInfo job) =>
         job switch

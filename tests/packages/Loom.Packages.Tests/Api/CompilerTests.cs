@@ -34,7 +34,7 @@ internal sealed class CompilerTests
             public static LoomMap<int, Item> map = null!;
             public static Item item = null!;
             public static JobQueue jobs = null!;
-            public static JobContext job = null!;
+            public static WorkflowContext job = null!;
             public static WebApplicationBuilder builder = null!;
             public static CancellationToken ct;
         }

@@ -61,7 +61,7 @@ internal sealed class Sample : IAsyncDisposable
                 }
             );
             await RunningWorker.UntilAsync(provision, id, job =>
-                job is { State: JobState.Dead } or { WaitDescription: "signal 'approve'" }
+                job is { State: JobState.Dead } or { WaitDescription: "signal 'approve#1'" }
             );
         }
 
@@ -77,26 +77,32 @@ internal sealed class Sample : IAsyncDisposable
     }
 
     /// <summary>cluster-6 is undone, an undo of cluster-7 fails, and cluster-8 waits for its approval.</summary>
-    private static async Task ProvisionAsync(JobContext job, CancellationToken token)
-    {
-        static Task WorkAsync(CancellationToken token) => Task.Delay(20, token);
-        if (job.Info.Kind == "CreateVm")
-        {
-            await job.StepAsync("create", WorkAsync, undo: WorkAsync);
-            job.SetResult(Bytes("10.0.0.7"));
-            return;
-        }
+    private static Task ProvisionAsync(JobContext job, CancellationToken token) =>
+        job.RunWorkflowAsync(job.Info.Kind == "CreateVm" ? CreateVmAsync : CreateClusterAsync);
 
+    private static Task WorkAsync(CancellationToken token) => Task.Delay(20, token);
+
+    private static async Task CreateVmAsync(WorkflowContext job)
+    {
+        await job.StepAsync("create", WorkAsync, undo: WorkAsync);
+        job.SetResult(Bytes("10.0.0.7"));
+    }
+
+    private static async Task CreateClusterAsync(WorkflowContext job)
+    {
         await job.StepAsync("network", WorkAsync, undo: ct =>
-            job.Id == "cluster-7" ? job.FailAsync("The network is in use.", false, ct) : WorkAsync(ct)
+            job.Id == "cluster-7" ? throw new JobFailedException("The network is in use.") : WorkAsync(ct)
         );
         await Task.WhenAll(
             Enumerable.Range(1, 2).Select(n => job.CallChildAsync($"vm-{n}", n, new() { Kind = "CreateVm" }))
         );
         await (
             job.Id == "cluster-8"
-                ? job.WaitForSignalAsync<bool>("approve", Long)
-                : job.StepAsync("dns", ct => job.FailAsync("The zone is full.", false, ct))
+                ? job.WaitForSignalAsync<Approval>(Long)
+                : job.StepAsync("dns", _ => Task.FromException(new JobFailedException("The zone is full.")))
         );
     }
+
+    [JobKind("approve")]
+    private sealed record Approval(string By);
 }

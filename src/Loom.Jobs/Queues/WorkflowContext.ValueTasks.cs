@@ -5,7 +5,7 @@ namespace Loom.Jobs;
 // Steps whose function or undo returns a ValueTask, as the reads of a store do. An async lambda fits all of these
 // overloads, so their priorities send it to those that take a Task. The two overloads of one priority differ only in
 // whether the step has a result, which the compiler decides by itself.
-public sealed partial class JobContext
+public sealed partial class WorkflowContext
 {
     /// <inheritdoc cref="StepAsync{T}(string, Func{CancellationToken, Task{T}}, Func{T, CancellationToken, Task}, StepOptions)"/>
     [OverloadResolutionPriority(-1)]

@@ -3,33 +3,37 @@ using System.Runtime.CompilerServices;
 namespace Loom.Jobs;
 
 // The calls that a job records (docs/embed/job-steps.md).
-public sealed partial class JobContext
+public sealed partial class WorkflowContext
 {
+    // How many waits the workflow has made for each kind of signal. Their numbers identify them in a replay.
+    private readonly Dictionary<string, int> signalWaits = [];
+
     /// <summary>
-    /// Runs a function as a durable step, and stores its result. Loom replays the handler from its first line after
+    /// Runs a function as a durable step, and stores its result. Loom replays the workflow from its first line after
     /// each wait, failure and takeover. In a replay, a finished step returns its stored result and does not run again.
     /// </summary>
     /// <param name="name">
-    /// Identifies the step in a replay, also for a new version of the handler. Each step of a job needs its own name.
+    /// Identifies the step in a replay, also for a new version of the workflow. Each step of a job needs its own name.
     /// </param>
     /// <param name="run">
     /// The work. If it throws, it is retried with backoff. It also runs again if its worker dies before the result is
     /// stored, so give other systems <see cref="IdempotencyKey"/>.
     /// </param>
     /// <param name="undo">
-    /// The compensation. It runs if the job later fails for good, passes its deadline or is cancelled.
+    /// The compensation. It runs if the job later fails for good, passes its deadline or is cancelled. An undo that takes
+    /// the result runs only for a step that has finished. One that takes none runs for each step that has begun, also if
+    /// it has failed or was cut short.
     /// </param>
     /// <param name="options">
-    /// The attempts and the timeout of the step, and whether the handler may continue after a failure.
+    /// The attempts and the timeout of the step.
     /// </param>
     /// <returns>
     /// The result as it was read back from the store. If the job leaves this worker first, the task never ends, so no
     /// <c>catch</c> or <c>finally</c> around it runs.
     /// </returns>
     /// <remarks>Both functions may return a Task or a ValueTask. Several steps may run in parallel.</remarks>
-    /// <exception cref="StepFailedException">
-    /// The last attempt has failed, and <see cref="StepOptions.MayFail"/> is set.
-    /// </exception>
+    /// <exception cref="StepFailedException">The last attempt has failed.</exception>
+    /// <exception cref="JobCanceledException">The job was cancelled, or has passed its deadline.</exception>
     /// <example>
     /// <code>
     /// long id = await job.StepAsync("id", ct => store.NextIdAsync("machines", ct));
@@ -44,27 +48,18 @@ public sealed partial class JobContext
         Func<CancellationToken, Task<T>> run,
         Func<T, CancellationToken, Task>? undo = null,
         StepOptions? options = null
-    )
-    {
-        ArgumentNullException.ThrowIfNull(run);
-        ArgumentOutOfRangeException.ThrowIfLessThan(options?.MaxAttempts ?? 1, 1, nameof(options));
-        JobOptions.CheckTimeout(options?.Timeout);
-        return Add<T>(
-            new(JobStepKind.Step, name)
-            {
-                Options = options ?? new(),
-                Run = async token =>
-                {
-                    T value = await run(token).ConfigureAwait(false);
-                    return () => JobValues.Write(value, Held.Store.JsonOptions);
-                },
-                Undo = undo is null ? null : (value, token) => undo((T)value!, token),
-            }
-        );
-    }
+    ) => AddStep(name, run, undo is null ? null : (value, token) => undo((T)value!, token), undo is not null, options);
+
+    /// <inheritdoc cref="StepAsync{T}(string, Func{CancellationToken, Task{T}}, Func{T, CancellationToken, Task}, StepOptions)"/>
+    public Task<T> StepAsync<T>(
+        string name,
+        Func<CancellationToken, Task<T>> run,
+        Func<CancellationToken, Task> undo,
+        StepOptions? options = null
+    ) => AddStep(name, run, undo is null ? null : (_, token) => undo(token), undoNeedsResult: false, options);
 
     /// <summary>
-    /// Runs a function without a result as a durable step. When Loom replays the handler, a finished step does not run
+    /// Runs a function without a result as a durable step. When Loom replays the workflow, a finished step does not run
     /// again.
     /// </summary>
     /// <inheritdoc cref="StepAsync{T}(string, Func{CancellationToken, Task{T}}, Func{T, CancellationToken, Task}, StepOptions)" path="/param|/remarks|/exception"/>
@@ -76,7 +71,7 @@ public sealed partial class JobContext
     )
     {
         ArgumentNullException.ThrowIfNull(run);
-        return StepAsync<NoResult?>(
+        return AddStep<NoResult?>(
             name,
             async token =>
             {
@@ -84,6 +79,7 @@ public sealed partial class JobContext
                 return null;
             },
             undo is null ? null : (_, token) => undo(token),
+            undoNeedsResult: false,
             options
         );
     }
@@ -101,12 +97,7 @@ public sealed partial class JobContext
     public void CommitWithStep(Func<LoomTransaction, Task> build)
     {
         ArgumentNullException.ThrowIfNull(build);
-        (
-            StepWork.AttemptOf(Run)
-            ?? throw new InvalidOperationException(
-                "CommitWithStep belongs into the function of a step or an undo. Nothing was written. Elsewhere, use CompleteAsync."
-            )
-        ).Add(build);
+        RequireAttempt(nameof(CommitWithStep)).Add(build);
     }
 
     /// <inheritdoc cref="CommitWithStep(Func{LoomTransaction, Task})"/>
@@ -117,19 +108,12 @@ public sealed partial class JobContext
     }
 
     /// <inheritdoc cref="CommitWithStep(Func{LoomTransaction, Task})"/>
-    public void CommitWithStep(Action<LoomTransaction> build)
-    {
-        ArgumentNullException.ThrowIfNull(build);
-        CommitWithStep(transaction =>
-        {
-            build(transaction);
-            return Task.CompletedTask;
-        });
-    }
+    public void CommitWithStep(Action<LoomTransaction> build) => CommitWithStep(AsAsync(build));
 
     /// <inheritdoc cref="CommitWithStep(Func{LoomTransaction, Task})"/>
     /// <remarks>The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is refused.</remarks>
-    public void CommitWithStep<TIgnored>(Func<LoomTransaction, TIgnored> build) => CommitWithStep(WithoutResult(build));
+    public void CommitWithStep<TIgnored>(Func<LoomTransaction, TIgnored> build) =>
+        CommitWithStep(JobContext.WithoutResult(build));
 
     /// <summary>
     /// Waits durably, in place of <c>Task.Delay</c>. A job that only waits is suspended and frees its worker, but keeps
@@ -137,7 +121,7 @@ public sealed partial class JobContext
     /// </summary>
     /// <param name="name">Identifies the wait in a replay. Each step and wait of a job needs its own name.</param>
     /// <param name="delay">
-    /// How long to wait, at most 100 years. It counts from the first run that reached this call. A negative delay ends
+    /// How long to wait, at most 100 years. It counts from <see cref="UtcNow"/>. A negative delay ends
     /// at once.
     /// </param>
     public Task DelayAsync(string name, TimeSpan delay)
@@ -147,31 +131,25 @@ public sealed partial class JobContext
     }
 
     /// <summary>
-    /// Waits durably for a value that is sent with <see cref="JobQueue.SignalAsync"/>. A signal that arrived before the
-    /// wait counts too.
+    /// Waits durably for the next signal of a type, which a caller sends with <c>JobQueue.SignalAsync</c>. Each signal is
+    /// delivered once, in the order of sending, also if it arrived before the wait.
     /// </summary>
-    /// <param name="name">The name of the signal. Each step and wait of a job needs its own name.</param>
-    /// <param name="timeout">
-    /// How long to wait, from the first run that reached this call: at most 100 years, or
-    /// <see cref="Timeout.InfiniteTimeSpan"/>.
-    /// </param>
-    /// <returns>The value of the signal.</returns>
-    /// <exception cref="StepFailedException">
-    /// No signal arrived in time, and a later one is refused. A handler that continues after the timeout must await
-    /// this task and catch the exception.
-    /// </exception>
-    public Task<T> WaitForSignalAsync<T>(string name, TimeSpan timeout)
+    /// <param name="timeout">How long to wait from <see cref="UtcNow"/>: at most 100 years, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
+    /// <returns>The signal. A wait that has lost a <c>Task.WhenAny</c> takes none, unless you await it again.</returns>
+    /// <exception cref="StepFailedException">No signal arrived in time. A later one is kept for the next wait.</exception>
+    /// <exception cref="JobCanceledException">The job was cancelled, or has passed its deadline.</exception>
+    public Task<T> WaitForSignalAsync<T>(TimeSpan timeout)
     {
-        JobOptions.CheckWait(
-            timeout = timeout == Timeout.InfiniteTimeSpan ? JobRecord.LongestWait : NotNegative(timeout)
-        );
-        return Add<T>(
-            new(JobStepKind.Signal, name)
-            {
-                Delay = timeout,
-                Options = new() { MayFail = true },
-            }
-        );
+        timeout = timeout == Timeout.InfiniteTimeSpan ? JobRecord.LongestWait : NotNegative(timeout);
+        JobOptions.CheckWait(timeout);
+        string kind = JobKindAttribute.OfSignal<T>();
+        int number = signalWaits.GetValueOrDefault(kind) + 1;
+        if (replay.AcceptsCall())
+        {
+            signalWaits[kind] = number;
+        }
+
+        return Add<T>(new(JobStepKind.Signal, $"{kind}#{number}") { Delay = timeout, SignalKind = kind });
     }
 
     /// <summary>
@@ -190,22 +168,18 @@ public sealed partial class JobContext
     /// The queue of the child. The default is this job's queue, in which a host accepts only kinds that it handles. The
     /// workers of both queues need permissions for both, and for the queue of the topmost job.
     /// </param>
-    /// <param name="mayFail">
-    /// True to get an exception if the child fails. By default this job then fails for good at once.
-    /// </param>
     /// <returns>
     /// The value that the child gave to <see cref="SetResult"/>. If it set none, that is null, which a type such as int
     /// cannot hold.
     /// </returns>
     /// <exception cref="StepFailedException">
-    /// The child is dead or cancelled, and <paramref name="mayFail"/> is set.
+    /// The child is dead or cancelled.
     /// </exception>
     public Task<TResult> CallChildAsync<TJob, TResult>(
         string name,
         TJob payload,
         JobOptions? options = null,
-        string? queue = null,
-        bool mayFail = false
+        string? queue = null
     )
     {
         if (queue is null)
@@ -232,7 +206,7 @@ public sealed partial class JobContext
 
         JobRecord record = JobKindAttribute.Add<TJob>(options).ToRecord(Held.Store.Time.GetUtcNow(), Held.Record) with
         {
-            Nonce = BitConverter.ToInt64(StepWork.HashOf(Held, id)),
+            Nonce = BitConverter.ToInt64(Held.HashOf(id)),
             ParentQueue = Held.Keys.Queue,
             ParentOrders = orders,
             ParentData = Held.Keys.DataOf(Held.Record).Text(""),
@@ -247,11 +221,7 @@ public sealed partial class JobContext
         }
 
         return Add<TResult>(
-            new(JobStepKind.Child, name)
-            {
-                Options = new() { MayFail = mayFail },
-                Child = (queue, NewJob.Of(id, record, Held.Worker.Queue.ToBytes(payload))),
-            }
+            new(JobStepKind.Child, name) { Child = (queue, NewJob.Of(id, record, Held.Worker.Queue.ToBytes(payload))) }
         );
     }
 
@@ -259,16 +229,37 @@ public sealed partial class JobContext
     /// Enqueues a child job once, and waits durably until it is done. Use this overload if you need no result.
     /// </summary>
     /// <inheritdoc cref="CallChildAsync{TJob, TResult}" path="/param|/exception"/>
-    public Task CallChildAsync<TJob>(
-        string name,
-        TJob payload,
-        JobOptions? options = null,
-        string? queue = null,
-        bool mayFail = false
-    ) => CallChildAsync<TJob, NoResult?>(name, payload, options, queue, mayFail);
+    public Task CallChildAsync<TJob>(string name, TJob payload, JobOptions? options = null, string? queue = null) =>
+        CallChildAsync<TJob, NoResult?>(name, payload, options, queue);
 
-    /// <summary>A handler computes the time until a date again in each run, also after that date.</summary>
+    /// <summary>The time until a date that has passed is no error.</summary>
     private static TimeSpan NotNegative(TimeSpan wait) => wait < TimeSpan.Zero ? TimeSpan.Zero : wait;
+
+    private Task<T> AddStep<T>(
+        string name,
+        Func<CancellationToken, Task<T>> run,
+        Func<object?, CancellationToken, Task>? undo,
+        bool undoNeedsResult,
+        StepOptions? options
+    )
+    {
+        ArgumentNullException.ThrowIfNull(run);
+        ArgumentOutOfRangeException.ThrowIfLessThan(options?.MaxAttempts ?? 1, 1, nameof(options));
+        JobOptions.CheckTimeout(options?.Timeout);
+        return Add<T>(
+            new(JobStepKind.Step, name)
+            {
+                Options = options ?? new(),
+                Run = async token =>
+                {
+                    T value = await run(token).ConfigureAwait(false);
+                    return () => JobValues.Write(value, Held.Store.JsonOptions);
+                },
+                Undo = undo,
+                UndoNeedsResult = undoNeedsResult,
+            }
+        );
+    }
 
     private Task<T> Add<T>(StepCall call)
     {
@@ -284,7 +275,8 @@ public sealed partial class JobContext
                 );
         call.End = (value, failure) =>
             _ = failure is null ? end.TrySetResult(value is T typed ? typed : default!) : end.TrySetException(failure);
-        Run.Add(call);
+        call.Task = end.Task;
+        replay.Add(call);
         return end.Task;
     }
 

@@ -1,0 +1,56 @@
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+using Microsoft.CodeAnalysis.Operations;
+using static Loom.Jobs.Analyzers.WorkflowApi;
+
+namespace Loom.Jobs.Analyzers;
+
+/// <summary>Finds the catch blocks of a workflow that catch too much, or never run.</summary>
+internal static class CatchRules
+{
+    /// <summary>Returns null if the block is right.</summary>
+    public static Diagnostic? Check(ICatchClauseOperation clause)
+    {
+        if (clause.Parent is not ITryOperation attempt || !MayCallJob(attempt.Body))
+        {
+            return null;
+        }
+
+        Location place = ((CatchClauseSyntax)clause.Syntax).CatchKeyword.GetLocation();
+        string type = NameOf(clause.ExceptionType);
+        if (type is "System.Object" or "System.Exception" or "System.SystemException")
+        {
+            bool goesOn = clause.Filter is null && !clause.Handler.Descendants().Any(one => one is IThrowOperation);
+            return goesOn && !attempt.Catches.Any(CatchesCancel)
+                ? Diagnostic.Create(Rules.SwallowedCancel, place)
+                : null;
+        }
+
+        bool mayRun =
+            CatchesCancel(clause)
+            || type is "Loom.Jobs.StepFailedException" or "Loom.Jobs.JobFailedException"
+            || MayThrowItself(attempt.Body);
+        return mayRun ? null : Diagnostic.Create(Rules.WrongCatch, place, clause.ExceptionType.Name);
+    }
+
+    /// <summary>Returns null unless the code reads the inner exception of a step's failure.</summary>
+    public static Diagnostic? Check(IPropertyReferenceOperation read) =>
+        read.Property.Name == "InnerException" && NameOf(read.Instance?.Type) == "Loom.Jobs.StepFailedException"
+            ? Diagnostic.Create(Rules.WrongCatch, read.Syntax.GetLocation(), "TException")
+            : null;
+
+    private static bool CatchesCancel(ICatchClauseOperation clause) =>
+        NameOf(clause.ExceptionType) is "System.OperationCanceledException" or "Loom.Jobs.JobCanceledException";
+
+    /// <summary>Whether the code does anything but call its job, such as parsing a result.</summary>
+    private static bool MayThrowItself(IOperation code) =>
+        code switch
+        {
+            IThrowOperation or IArrayElementReferenceOperation => true,
+            IPropertyReferenceOperation { Property.IsIndexer: true } => true,
+            IAnonymousFunctionOperation when IsContext(ReceiverOf(code)?.TargetMethod.ContainingType) => false,
+            IInvocationOperation { TargetMethod.ContainingType: var type }
+                when !IsContext(type) && !IsAwaitable(type) && NameOf(type) != "System.TimeSpan" => true,
+            _ => code.ChildOperations.Any(MayThrowItself),
+        };
+}

@@ -1,0 +1,166 @@
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Operations;
+using static Loom.Jobs.Analyzers.WorkflowApi;
+
+namespace Loom.Jobs.Analyzers;
+
+/// <summary>Says which rule a call or a property breaks if it stands in a workflow, outside of its steps.</summary>
+internal static class MemberRules
+{
+    /// <summary>Returns null unless the expression reads the clock or makes a random value.</summary>
+    public static DiagnosticDescriptor? OfValue(IOperation expression)
+    {
+        DiagnosticDescriptor? rule = expression switch
+        {
+            IInvocationOperation call => OfCall(call),
+            IPropertyReferenceOperation read => OfProperty(read),
+            _ => null,
+        };
+        return Rules.Time.Equals(rule) || Rules.Random.Equals(rule) ? rule : null;
+    }
+
+    /// <summary>Returns null if the member is harmless.</summary>
+    public static DiagnosticDescriptor? OfProperty(IPropertyReferenceOperation read) =>
+        (NameOf(read.Property.ContainingType), read.Property.Name) switch
+        {
+            ("System.DateTime" or "System.DateTimeOffset", "Now" or "UtcNow" or "Today") => Rules.Time,
+            ("System.Environment", "TickCount" or "TickCount64") => Rules.Time,
+            ("System.Diagnostics.Stopwatch", "Elapsed" or "ElapsedMilliseconds" or "ElapsedTicks") => Rules.Time,
+            ("System.Threading.Tasks.Task" or "System.Threading.Tasks.ValueTask", "Result")
+                when !WasAwaited(read.Instance) => Rules.Blocking,
+            _ => null,
+        };
+
+    /// <summary>Returns null if the call is harmless.</summary>
+    public static DiagnosticDescriptor? OfCall(IInvocationOperation call)
+    {
+        IMethodSymbol method = call.TargetMethod;
+        IOperation? receiver = method.IsExtensionMethod ? call.Arguments.FirstOrDefault()?.Value : call.Instance;
+        string type = NameOf(method.ContainingType);
+        return (type, method.Name) switch
+        {
+            (Context, _) => null,
+            ("System.TimeProvider", "GetUtcNow" or "GetLocalNow" or "GetTimestamp" or "GetElapsedTime") => Rules.Time,
+            ("System.Diagnostics.Stopwatch", "GetTimestamp" or "GetElapsedTime") => Rules.Time,
+            ("System.Guid", "NewGuid" or "CreateVersion7") => Rules.Random,
+            ("System.Security.Cryptography.RandomNumberGenerator", _) or ("System.IO.Path", "GetRandomFileName") =>
+                Rules.Random,
+            ("System.Random", _) => IsSeeded(receiver) ? null : Rules.Random,
+            ("System.Threading.Thread", "Sleep") or ("System.Threading.CancellationTokenSource", "CancelAfter") =>
+                Rules.Delay,
+            ("System.Threading.Tasks.Task" or "System.Threading.Tasks.ValueTask", _) => OfTaskMethod(
+                method.Name,
+                receiver
+            ),
+            (_, "GetResult") when type.EndsWith("Awaiter", StringComparison.Ordinal) => Rules.Blocking,
+            (
+                "System.Threading.SemaphoreSlim"
+                    or "System.Threading.Monitor"
+                    or "System.Threading.Lock",
+                "Wait"
+                    or "WaitAsync"
+                    or "Enter"
+            ) => receiver is ILocalReferenceOperation ? null : Rules.Leak,
+            _ when IsLogger(receiver) => IsJobsLogger(receiver!) || method.Name is "IsEnabled" or "BeginScope"
+                ? null
+                : Rules.Logging,
+            _ => HasEffect(call, receiver) ? Rules.Effect : null,
+        };
+    }
+
+    private static DiagnosticDescriptor? OfTaskMethod(string name, IOperation? task) =>
+        name switch
+        {
+            "Delay" or "WaitAsync" => Rules.Delay,
+            "Wait" or "WaitAll" or "WaitAny" => WasAwaited(task) ? null : Rules.Blocking,
+            "Run" or "ContinueWith" => Rules.Effect,
+            _ => null,
+        };
+
+    private static bool HasEffect(IInvocationOperation call, IOperation? receiver)
+    {
+        string type = NameOf(call.TargetMethod.ContainingType);
+        if (type is "System.IO.File" or "System.IO.Directory" or "System.Console" or "System.Threading.Tasks.Parallel")
+        {
+            return true;
+        }
+
+        // A method that gets the job, or a delegate, may be a part of the workflow. The run finds out if it is not.
+        if (PassesJob(call) || call.TargetMethod.MethodKind == MethodKind.DelegateInvoke)
+        {
+            return false;
+        }
+
+        // What the constructor was given is a service. A call of it that gives nothing back can only have an effect.
+        bool isService =
+            SymbolOf(receiver)
+            is IFieldSymbol { IsStatic: false }
+                or IParameterSymbol { ContainingSymbol: IMethodSymbol { MethodKind: MethodKind.Constructor } };
+        bool isStore =
+            NameOf(receiver?.Type)
+                is "Loom.LoomMap"
+                    or "Loom.LoomStore"
+                    or "Loom.ILoomStore"
+                    or "Loom.ILoomReplica"
+                    or "Loom.ILoomLocalStore"
+            || NameOf(receiver?.Type?.BaseType) == "Loom.LoomMap";
+        bool isCollection =
+            type.StartsWith("System.Collections", StringComparison.Ordinal)
+            || type.StartsWith("System.Text", StringComparison.Ordinal);
+        bool isOwnTask = isCollection || type == "System.Linq.Enumerable";
+        return (IsAwaitable(call.Type) && !isOwnTask)
+            || (isStore && call.TargetMethod.Name.StartsWith("Get", StringComparison.Ordinal))
+            || (isService && call.TargetMethod.ReturnsVoid && !isCollection);
+    }
+
+    private static bool IsLogger(IOperation? receiver) =>
+        NameOf((receiver as IConversionOperation)?.Operand.Type ?? receiver?.Type)
+        == "Microsoft.Extensions.Logging.ILogger";
+
+    /// <summary>A local variable or a parameter of a helper may hold the job's logger, so only what was injected counts as another.</summary>
+    private static bool IsJobsLogger(IOperation logger) =>
+        SymbolOf(logger)
+            is not (
+                IFieldSymbol
+                or IPropertySymbol
+                or IParameterSymbol { ContainingSymbol: IMethodSymbol { MethodKind: MethodKind.Constructor } }
+            );
+
+    /// <summary>A generator with a seed gives the same values in each replay.</summary>
+    private static bool IsSeeded(IOperation? random)
+    {
+        IOperation? made = random is ILocalReferenceOperation { Local: var local }
+            ? RootOf(random)
+                .Descendants()
+                .OfType<IVariableDeclaratorOperation>()
+                .FirstOrDefault(one => SymbolEqualityComparer.Default.Equals(one.Symbol, local))
+                ?.Initializer?.Value
+            : random;
+        return ((made as IConversionOperation)?.Operand ?? made) is IObjectCreationOperation { Arguments.Length: > 0 };
+    }
+
+    /// <summary>
+    /// Whether a task may have ended by now, so that its result does not block. That is so for a variable once the
+    /// workflow has awaited it or a combination of tasks.
+    /// </summary>
+    private static bool WasAwaited(IOperation? task)
+    {
+        if (task is null or IInvocationOperation)
+        {
+            return false;
+        }
+
+        return RootOf(task)
+            .Descendants()
+            .OfType<IAwaitOperation>()
+            .Where(one => one.Syntax.SpanStart < task.Syntax.SpanStart)
+            .SelectMany(one => one.Descendants())
+            .Any(one =>
+                one is IInvocationOperation { TargetMethod.Name: "WhenAll" or "WhenAny" }
+                || (SymbolOf(one) is { } awaited && SymbolEqualityComparer.Default.Equals(awaited, SymbolOf(task)))
+            );
+    }
+
+    private static IOperation RootOf(IOperation operation) =>
+        operation.Parent is { } parent ? RootOf(parent) : operation;
+}

@@ -1,0 +1,86 @@
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Operations;
+using static Loom.Jobs.Analyzers.WorkflowApi;
+
+namespace Loom.Jobs.Analyzers;
+
+/// <summary>
+/// Finds a workflow that names its calls by a number, and takes their items from a collection that a replay may see in
+/// another order. The payload and the result of a step are stored, so their lists keep their order.
+/// </summary>
+internal static class NumberedSteps
+{
+    /// <summary>Whether an expression of the workflow gives a collection whose order it does not own.</summary>
+    public static bool MayChange(IOperation list)
+    {
+        if (!IsCollection(list.Type))
+        {
+            return false;
+        }
+
+        // The order of these rests on hash codes, and those of strings differ in each process.
+        if (
+            list.Type!.Name
+            is "ConcurrentDictionary"
+                or "ImmutableDictionary"
+                or "ImmutableHashSet"
+                or "FrozenSet"
+                or "FrozenDictionary"
+        )
+        {
+            return list is not (IObjectCreationOperation or IInvocationOperation);
+        }
+
+        return list switch
+        {
+            IInvocationOperation call => IsOutside(call.Instance) || (call.Instance is null && IsOwnStatic(call)),
+            IMemberReferenceOperation member => IsOutside(member) || IsOutside(member.Instance),
+            _ => IsOutside(list),
+        };
+    }
+
+    /// <summary>Whether the function around an operation gives a call of its job a name in which only a number varies.</summary>
+    public static bool AreAround(IOperation operation) =>
+        operation.Parent is { } parent
+            ? AreAround(parent)
+            : operation.Descendants().Where(IsDurableCall).Cast<IInvocationOperation>().Any(IsNamedByNumber);
+
+    private static bool IsNamedByNumber(IInvocationOperation call)
+    {
+        IOperation? name = call.Arguments.FirstOrDefault(one => one.Parameter?.Name == "name")?.Value;
+        List<IOperation> variables =
+        [
+            .. name?.DescendantsAndSelf().Where(one => one is ILocalReferenceOperation or IParameterReferenceOperation)
+                ?? [],
+        ];
+        return variables.Count > 0
+            && variables.TrueForAll(one =>
+                one.Type?.SpecialType is SpecialType.System_Int32 or SpecialType.System_Int64
+            )
+            && !name!
+                .Descendants()
+                .Any(one =>
+                    one is IArrayElementReferenceOperation or IPropertyReferenceOperation { Property.IsIndexer: true }
+                );
+    }
+
+    private static bool IsCollection(ITypeSymbol? type) =>
+        type is { SpecialType: not SpecialType.System_String }
+        && type.AllInterfaces.Any(one => one.SpecialType == SpecialType.System_Collections_IEnumerable);
+
+    /// <summary>A static method without arguments can only have read its result somewhere.</summary>
+    private static bool IsOwnStatic(IInvocationOperation call) =>
+        call.Arguments.IsEmpty
+        && !NameOf(call.TargetMethod.ContainingType).StartsWith("System.", StringComparison.Ordinal);
+
+    /// <summary>What was injected, or is static. A static array that is read-only is a constant of the code.</summary>
+    private static bool IsOutside(IOperation? value) =>
+        SymbolOf(value) switch
+        {
+            IParameterSymbol { ContainingSymbol: IMethodSymbol { MethodKind: MethodKind.Constructor } } => true,
+            IFieldSymbol { IsStatic: true } field => !field.IsReadOnly || field.Type is not IArrayTypeSymbol,
+            IFieldSymbol field => !NameOf(field.Type).StartsWith("System.", StringComparison.Ordinal),
+            IPropertySymbol property => property.IsStatic,
+            _ => false,
+        };
+}

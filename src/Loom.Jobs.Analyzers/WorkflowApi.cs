@@ -1,0 +1,68 @@
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Operations;
+
+namespace Loom.Jobs.Analyzers;
+
+/// <summary>Recognizes the calls of <c>WorkflowContext</c> and the functions around them.</summary>
+internal static class WorkflowApi
+{
+    public const string Context = "Loom.Jobs.WorkflowContext";
+
+    private static readonly HashSet<string> DurableCalls =
+    [
+        "StepAsync",
+        "DelayAsync",
+        "WaitForSignalAsync",
+        "CallChildAsync",
+        "ContinueAsNewAsync",
+    ];
+
+    /// <summary>The full name of a type, without its type arguments.</summary>
+    public static string NameOf(ITypeSymbol? type) => type is null ? "" : $"{type.ContainingNamespace}.{type.Name}";
+
+    public static bool IsContext(ITypeSymbol? type) => NameOf(type) == Context;
+
+    /// <summary>Whether the job records this call, and may leave its worker while it is open.</summary>
+    public static bool IsDurableCall(IOperation operation) =>
+        operation is IInvocationOperation { TargetMethod: var method }
+        && IsContext(method.ContainingType)
+        && DurableCalls.Contains(method.Name);
+
+    /// <summary>Whether this code makes a durable call, or hands the job to a method that may make one.</summary>
+    public static bool MayCallJob(IOperation code) =>
+        code.DescendantsAndSelf()
+            .Any(one =>
+                IsDurableCall(one) || (one is IInvocationOperation call && IsAwaitable(call.Type) && PassesJob(call))
+            );
+
+    public static bool PassesJob(IInvocationOperation call) => call.Arguments.Any(one => IsContext(one.Value.Type));
+
+    /// <summary>The call that this lambda or method group is an argument of, or null if it is none.</summary>
+    public static IInvocationOperation? ReceiverOf(IOperation function)
+    {
+        IOperation? parent = function.Parent;
+        while (parent is IDelegateCreationOperation or IConversionOperation or IConditionalOperation)
+        {
+            parent = parent.Parent;
+        }
+
+        return (parent as IArgumentOperation)?.Parent as IInvocationOperation;
+    }
+
+    public static bool IsAwaitable(ITypeSymbol? type) =>
+        NameOf(type)
+            is "System.Threading.Tasks.Task"
+                or "System.Threading.Tasks.ValueTask"
+                or "System.Collections.Generic.IAsyncEnumerable";
+
+    /// <summary>The variable, parameter, field or property that an expression names, or null for any other expression.</summary>
+    public static ISymbol? SymbolOf(IOperation? operation) =>
+        operation switch
+        {
+            ILocalReferenceOperation local => local.Local,
+            IParameterReferenceOperation parameter => parameter.Parameter,
+            IMemberReferenceOperation { Instance: null or IInstanceReferenceOperation } member => member.Member,
+            IConversionOperation conversion => SymbolOf(conversion.Operand),
+            _ => null,
+        };
+}

@@ -1,0 +1,57 @@
+using Loom.Store.Records;
+
+namespace Loom.Jobs;
+
+// The two ways to change one job: by itself, and in the caller's transaction.
+public sealed partial class JobQueue
+{
+    // A change is tried again only when the job has changed between its read and its write.
+    private const int MaxTries = 100;
+
+    /// <summary>False: the function has returned null, and nothing was written.</summary>
+    internal Task<bool> ChangeAsync(string id, Func<JobRecord, JobRecord?> change, CancellationToken token) =>
+        ChangeAsync(id, job => job is null ? null : MoveOf(job, change(job.Record)), token);
+
+    private async Task<bool> ChangeAsync(string id, Func<StoredJob?, List<Operation>?> change, CancellationToken token)
+    {
+        JobKeys.CheckId(id, nameof(id));
+        for (int tries = 0; tries < MaxTries; tries++)
+        {
+            (StoredJob? job, _, _) = await Reads.JobAsync(id, [], token).ConfigureAwait(false);
+            if (change(job) is not { } writes)
+            {
+                return false;
+            }
+
+            if (
+                (
+                    await run(new(StoredJob.ConditionsOf(Keys, id, job), writes, []), token).ConfigureAwait(false)
+                ).Succeeded
+            )
+            {
+                return true;
+            }
+        }
+
+        throw JobErrors.KeepsChanging($"The job {id}", MaxTries);
+    }
+
+    /// <summary>The transaction reads the job, so it runs again if the job changes before the commit.</summary>
+    private Task PlanAsync(
+        LoomTransaction transaction,
+        string id,
+        Func<StoredJob?, Reader, ValueTask<List<Operation>>> change
+    ) =>
+        transaction.PlanAsync(async reader =>
+        {
+            KeyValue?[] pairs = await reader
+                .GetManyAsync(Keys.FoldersOf(id).Select(folder => folder[id]))
+                .ConfigureAwait(false);
+            return new NestedOperation(
+                new([], await change(StoredJob.Of(Keys, id, pairs), reader).ConfigureAwait(false), [])
+            );
+        });
+
+    private List<Operation>? MoveOf(StoredJob job, JobRecord? next) =>
+        next is null ? null : JobWrites.Move(Keys, job.Id, job, next, time.GetUtcNow());
+}

@@ -1,0 +1,108 @@
+namespace Loom.Jobs;
+
+// How a stop reaches the descendants of a job, and how an operator ends one by force (J13).
+public sealed partial class JobQueue
+{
+    /// <summary>
+    /// Ends a job and all its descendants by force, where a cancel does not end it. Their workers lose them at once, and
+    /// no <c>catch</c> or <c>finally</c> of a workflow runs. A handler or a step that ignores its token may still run, but
+    /// its fenced writes are refused. After an error, call it again.
+    /// </summary>
+    /// <param name="id">The id of the job. It may be waiting, running, or dead with steps that await their undo.</param>
+    /// <param name="undo">
+    /// Whether the undos of its steps still run, which needs a worker. Without them, the job has ended when this returns.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    /// <returns>False if the job is unknown, or has ended and owes no undo. Nothing has changed then.</returns>
+    public Task<bool> TerminateAsync(string id, bool undo, CancellationToken cancellationToken = default) =>
+        TerminateAsync(id, nonce: null, undo ? JobTermination.WithUndo : JobTermination.WithoutUndo, cancellationToken);
+
+    /// <summary>Stops the open children of a job that is stopped. Those that it has called to clean up go on, unless it was ended by force.</summary>
+    internal async Task StopChildrenAsync(string id, JobRecord parent, CancellationToken token)
+    {
+        StepEntries entries = new();
+        await Reads.StepsAsync(parent, entries, token).ConfigureAwait(false);
+        foreach (StepRecord[] some in entries.All.Where(entry => entry.IsOpenChild).Chunk(SharedEntries.MostInEntry))
+        {
+            await Task.WhenAll(some.Select(StopAsync)).ConfigureAwait(false);
+        }
+
+        async Task StopAsync(StepRecord entry)
+        {
+            JobQueue queue = entry.Queue == Name ? this : new JobQueue(run, entry.Queue!, time);
+            string childId = id + JobKeys.ChildSeparator + entry.Name;
+            JobRecord child = JobRecord.Read(entry.Child);
+            if (parent.Termination != JobTermination.None)
+            {
+                await queue.TerminateAsync(childId, child.Nonce, parent.Termination, token).ConfigureAwait(false);
+            }
+            else if (child.StopKeys is not null)
+            {
+                JobRecord? Stopped(JobRecord job) =>
+                    job is { IsOpen: true, EndsAs: null } && job.Nonce == child.Nonce ? job.StoppedByParent() : null;
+                await queue.ChangeAsync(childId, Stopped, token).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Lets the waiting jobs of a kind run that an older version of its workflow has left. The new one may wait differently.</summary>
+    internal Task WakeOlderAsync(string kind, int version, CancellationToken token) =>
+        ChangeAllAsync(
+            new JobFilter { State = JobState.Waiting, Kind = kind },
+            job =>
+                job?.Record is { WaitsFor: not null, DueAt: not null, EndsAs: null } record && record.Version < version
+                    ? MoveOf(job, record.Woken(time.GetUtcNow()))
+                    : null,
+            token
+        );
+
+    /// <summary>The job ends last, so that a call which fails in between leaves a job that a worker finishes.</summary>
+    private async Task<bool> TerminateAsync(string id, long? nonce, JobTermination how, CancellationToken token)
+    {
+        JobRecord? marked = null;
+        if (!await ChangeAsync(id, Mark, token).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        await StopChildrenAsync(id, marked!, token).ConfigureAwait(false);
+        if (how == JobTermination.WithoutUndo)
+        {
+            JobRecord? Ended(JobRecord job) =>
+                job.IsOpen && job.Nonce == marked!.Nonce
+                    ? RunEnd.Undone(isUndone: false).Change(job, time.GetUtcNow())
+                    : null;
+            await ChangeAsync(id, Ended, token).ConfigureAwait(false);
+        }
+
+        return true;
+
+        List<Operation>? Mark(StoredJob? job)
+        {
+            if (
+                job?.Record is not ({ IsOpen: true } or { AwaitsUndo: true, ParentData: null })
+                || job.Record.Nonce != (nonce ?? job.Record.Nonce)
+            )
+            {
+                return null;
+            }
+
+            if (nonce is not null && job.Record.Termination >= how)
+            {
+                // Its parent has passed this on before. A second time would take the job from the worker that undoes it.
+                marked = job.Record;
+                return [];
+            }
+
+            marked = job.Record.Terminated(how, time.GetUtcNow()) with { IsStoppedByParent = nonce is not null };
+
+            // While a job runs, only its worker knows whether it has steps. So the store chooses the branch.
+            Compare hasNoSteps = Conditions.ModRevision(Keys.StepsOf(marked).All) < 1;
+            List<Operation> withSteps = MoveOf(job, marked with { HasSteps = true, HasProgress = true })!;
+            return
+            [
+                new NestedOperation(new([hasNoSteps], MoveOf(job, marked with { HasProgress = true })!, withSteps)),
+            ];
+        }
+    }
+}

@@ -1,0 +1,32 @@
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Jobs;
+
+/// <summary>Leaves out the lines of a workflow that an earlier run has logged. Those of a step are all logged.</summary>
+internal sealed class ReplayLogger(Replay replay, ILogger inner) : ILogger
+{
+    /// <summary>The workflow has run to its end before, and is replayed for its undos.</summary>
+    private bool HasEndedBefore =>
+        replay.Entries.HasBegunUndo || (replay.Job.Held.Record.EndsAs == JobState.Dead && replay.CancelledAt is null);
+
+    public IDisposable? BeginScope<TState>(TState state)
+        where TState : notnull => inner.BeginScope(state);
+
+    public bool IsEnabled(LogLevel logLevel) =>
+        (StepAttempt.Of(replay.Job) is not null || !(replay.IsReplaying || HasEndedBefore))
+        && inner.IsEnabled(logLevel);
+
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    )
+    {
+        if (IsEnabled(logLevel))
+        {
+            inner.Log(logLevel, eventId, state, exception, formatter);
+        }
+    }
+}

@@ -1,0 +1,424 @@
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.ExceptionServices;
+using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
+
+namespace Loom.Jobs;
+
+/// <summary>
+/// Takes a workflow as far as it can go under one claim. It is one state machine:
+/// <code>
+///  Replaying ──┬─────────────────────▶ Running ◀──────────────┐
+///              │ the job is stopped     ▲  │ the function     │ the failure
+///              ▼                        │  ▼ has ended        │ is taken back
+///           Stopping ───────────────────┘ Concluding ─────▶ Retrying
+///              │      the function gets    │ the job is stopped
+///              │      the cancel           ▼
+///              └───────────────────────▶ Undoing
+///                it was ended by force
+/// </code>
+/// Each state may also end the claim: the job then waits, is parked, or has ended. Whether the job is stopped is fixed when
+/// the claim begins. A stop that comes later ends the claim, and so does a failure that the function does not catch.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Its source of tokens has no timer, and so holds nothing.")]
+internal sealed class WorkflowRun
+{
+    /// <summary>A signal that this version cannot read is offered to the workers again after this time.</summary>
+    private static readonly TimeSpan UnreadableSignalPause = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan FullStorePause = TimeSpan.FromSeconds(30);
+
+    private readonly JobContext job;
+    private readonly HeldJob held;
+    private readonly Func<WorkflowContext, Task> workflow;
+    private readonly Journal journal;
+    private readonly StepRunner runner;
+    private readonly StepWork work;
+    private readonly AsyncStateTracker changed = new();
+    private readonly CancellationTokenSource stopNow = new();
+    private readonly IdleWait idle;
+    private Replay replay;
+
+    // Whether the caller's last skip was for a step that cleans up, and so is for no undo.
+    private bool isSkipUsed;
+
+    public WorkflowRun(JobContext job, Func<WorkflowContext, Task> workflow, int version)
+    {
+        this.job = job;
+        this.workflow = workflow;
+        held = job.Held;
+        replay = held.Worker.Replays.Take(held) ?? new Replay(workflow, version, job, new StepEntries());
+        replay.Job = job;
+        journal = new Journal(held, replay.Entries, version);
+        runner = new StepRunner(job, journal, stopNow.Token);
+        work = new StepWork(job, journal, runner);
+        idle = new IdleWait(changed, held.Store.Time);
+    }
+
+    private enum State
+    {
+        /// <summary>Gives the function all that the journal has, and checks that it makes the recorded calls.</summary>
+        Replaying,
+
+        /// <summary>Does the work of the open calls, and gives the function their ends.</summary>
+        Running,
+
+        /// <summary>Stops the children and waits for them. Then it records the cancel.</summary>
+        Stopping,
+
+        /// <summary>Decides what the function's return or exception means for the job.</summary>
+        Concluding,
+
+        /// <summary>Takes back the failure or the cancel that has ended the job, after a caller has asked for a retry.</summary>
+        Retrying,
+
+        Undoing,
+        Ended,
+    }
+
+    /// <summary>How the claim ends. It is null if the run was cut short.</summary>
+    public RunEnd? End { get; private set; }
+
+    /// <summary>Why the run was cut short, or what the function has not caught.</summary>
+    public Exception? Failure { get; private set; }
+
+    private JobRecord Record => held.Record;
+
+    private bool IsStopping => Record.EndsAs is not null;
+
+    /// <summary>Returns when the claim can end. All steps that it has begun have ended then.</summary>
+    public async Task RunAsync()
+    {
+        StepAttempt.Leave();
+        held.Changed = () => changed.TryAdvance();
+        using CancellationTokenRegistration lost = held.Token.Register(held.Changed);
+        try
+        {
+            for (State state = State.Replaying; state != State.Ended; )
+            {
+                state = await NextAsync(state).ConfigureAwait(false);
+            }
+        }
+        catch (JournalFullException full)
+        {
+            RunEnd waiting = RunEnd.Waiting(
+                JournalFullException.WaitsFor,
+                held.Store.Time.GetUtcNow() + FullStorePause,
+                long.MaxValue
+            );
+            End = waiting.Then((record, _) => record with { Error = full.Message });
+        }
+        // The attempt decides what it means for the job.
+        catch (Exception exception)
+        {
+            Failure = exception;
+        }
+
+        await DrainAsync().ConfigureAwait(false);
+        if (End?.Outcome == RunEnd.Waits && !IsStopping && work.Failure is null)
+        {
+            held.Worker.Replays.Keep(held, replay);
+        }
+
+        if (Failure is not null)
+        {
+            ExceptionDispatchInfo.Throw(Failure);
+        }
+    }
+
+    private Task<State> NextAsync(State state) =>
+        state switch
+        {
+            State.Replaying => ReplayAsync(),
+            State.Running => RunCallsAsync(),
+            State.Stopping => StopAsync(),
+            State.Concluding => ConcludeAsync(),
+            State.Retrying => RetryAsync(),
+            State.Undoing => UndoAsync(),
+            _ => throw new UnreachableException(),
+        };
+
+    private async Task<State> ReplayAsync()
+    {
+        await journal.ReadAsync().ConfigureAwait(false);
+        if (Record.Termination == JobTermination.WithoutUndo)
+        {
+            return State.Stopping;
+        }
+
+        if (journal.Entries.Version > replay.Version)
+        {
+            throw WorkflowFaults.NewerVersion(journal.Entries.Version, replay.Version);
+        }
+
+        if (!IsStopping && journal.Entries.HasBegunUndo)
+        {
+            // It was ended by force in the middle of its undo, and then retried.
+            return EndWith(RunEnd.Restarted);
+        }
+
+        await replay.AdvanceAsync(limit: null).ConfigureAwait(false);
+        if (Record.Termination == JobTermination.WithUndo)
+        {
+            return State.Stopping;
+        }
+
+        ThrowIfFaulty();
+
+        // No new call may begin before this. It could be a recorded one under another name.
+        if (replay.FirstMissed() is { } missed)
+        {
+            throw WorkflowFaults.Departs(
+                missed,
+                replay.Open.All.FirstOrDefault(call => journal.Entries.Find(call.Key) is null)
+            );
+        }
+
+        if (replay.CancelledAt is null)
+        {
+            return IsStopping ? State.Stopping : State.Running;
+        }
+
+        return IsStopping ? State.Running : State.Retrying;
+    }
+
+    private async Task<State> RunCallsAsync()
+    {
+        while (true)
+        {
+            AsyncStateTracker.Token seen = changed.CurrentState;
+            work.Collect(replay);
+            ThrowIfHalted();
+            if (journal.IsStale)
+            {
+                await journal.ReadAsync().ConfigureAwait(false);
+            }
+
+            await replay.AdvanceAsync(journal.FirstWriting).ConfigureAwait(false);
+            ThrowIfFaulty();
+            if (replay.Thrown is not null || (replay.IsFinished && replay.Open.Unfinished == 0))
+            {
+                return State.Concluding;
+            }
+
+            job.WorkerStop.ThrowIfCancellationRequested();
+            await work.BeginDueAsync(replay).ConfigureAwait(false);
+            if (work.IsActive)
+            {
+                await idle.UntilAsync(seen, replay.Open.NextDue, default).ConfigureAwait(false);
+            }
+            else if (seen.Equals(changed.CurrentState))
+            {
+                return EndWith(Suspension());
+            }
+        }
+    }
+
+    private async Task<State> StopAsync()
+    {
+        await held.Worker.Queue.StopChildrenAsync(held.Id, Record, held.Token).ConfigureAwait(false);
+        if (Record.Termination == JobTermination.WithoutUndo)
+        {
+            return EndWith(RunEnd.Undone(isUndone: false));
+        }
+
+        if (Record.Termination == JobTermination.WithUndo || replay.Thrown is not null || replay.Open.Count == 0)
+        {
+            return Record.Termination == JobTermination.None ? State.Concluding : State.Undoing;
+        }
+
+        if (journal.Entries.All.Exists(entry => entry.IsOpenChild))
+        {
+            return EndWith(RunEnd.Waiting("its children", null, journal.Entries.Revision));
+        }
+
+        await journal.WriteCancelAsync().ConfigureAwait(false);
+        return State.Running;
+    }
+
+    private async Task<State> ConcludeAsync()
+    {
+        Exception? thrown = replay.Thrown ?? (IsStopping ? null : IgnoredFailure());
+        JobFailedException? failure = StepFailures.FailureIn(thrown);
+        StepRecord? failed = failure is null ? null : replay.Failures.EntryOf(failure, replay.Delivered);
+        bool isCleanUp = replay.CancelledAt is { } cancel && failed?.After.CompareTo(cancel) >= 0;
+        bool isSkipped = isCleanUp && failed!.Round < Record.SkipsUndoBefore;
+        bool isRetried =
+            failed is { Undo: not JobUndoState.Failed }
+            && failed.Round < Record.Revival
+            && !replay.TakenBack.Contains(failed.Key);
+        if (isRetried && !isSkipped && (isCleanUp || !IsStopping) && !work.IsActive)
+        {
+            // No recorded call rests on the failures behind the last one, so they get their attempts again too.
+            IEnumerable<StepRecord> beside = replay.Failures.UnthrownAfter(journal.Entries.LastAfter ?? default);
+            replay.TakenBack.UnionWith(beside.Append(failed!).Select(entry => entry.Key));
+            return State.Retrying;
+        }
+
+        if (IsStopping)
+        {
+            await DrainAsync().ConfigureAwait(false);
+            isSkipUsed = isSkipped && failed!.Round + 1 == Record.SkipsUndoBefore;
+            return isCleanUp && !isSkipped ? EndWith(Undoing.PutAside(failed!)) : State.Undoing;
+        }
+
+        if (failure is null && replay.Thrown is { } cancelled)
+        {
+            return EndWith(
+                new RunEnd("cancelled", (record, _) =>
+                    record.GivenBack().Stopping(JobState.Cancelled, cancelled.Message)
+                )
+            );
+        }
+
+        if (failure is not null)
+        {
+            Failure = thrown;
+            return EndWith(Failed(thrown!, failed));
+        }
+
+        return EndWith(await new WorkflowCompletion(held, replay, work.Mailbox).EndAsync().ConfigureAwait(false));
+    }
+
+    /// <summary>What the workflow has never awaited counts as if it had thrown it in its last line.</summary>
+    private JobFailedException? IgnoredFailure() =>
+        replay.Failures.FirstIgnored() is { } ignored
+            ? StepFailures.FailureIn(ignored) ?? throw WorkflowFaults.Threw(ignored)
+            : null;
+
+    private RunEnd Failed(Exception thrown, StepRecord? failed)
+    {
+        string error = thrown is JobFailedException { InnerException: null } ? thrown.Message : thrown.ToString();
+
+        // A step in a catch block may be a refund or a second way. Only a person can tell.
+        if (failed is not null && replay.Failures.CaughtBefore(failed) is { } caught)
+        {
+            error =
+                $"If the {failed.Subject} was to clean up after the failed {caught.Subject}, that is still to do. {error}";
+        }
+
+        return RunEnd.Failed(error, retryAt: null).Then((record, _) => record.CausedBy(thrown));
+    }
+
+    /// <summary>
+    /// A replay without the failure must still make all recorded calls. If it does not, the function has acted on the
+    /// failure, for example with a refund. To go on would then ship the goods, so the job begins anew.
+    /// </summary>
+    private async Task<State> RetryAsync()
+    {
+        Replay again = new(workflow, replay.Version, job, journal.Entries)
+        {
+            TakenBack = IsStopping ? replay.TakenBack : [.. replay.TakenBack, StepRecord.CancelKey],
+        };
+        await again.AdvanceAsync(limit: null).ConfigureAwait(false);
+        if (again.Fault is null && again.FirstMissed() is null)
+        {
+            replay = again;
+            await (IsStopping ? Task.CompletedTask : journal.WithdrawCancelAsync()).ConfigureAwait(false);
+            return State.Running;
+        }
+
+        bool owesUndo = journal.Entries.All.Exists(entry => entry.AwaitsUndo || entry.IsOpenChild);
+        return IsStopping || owesUndo ? State.Concluding : EndWith(RunEnd.Restarted);
+    }
+
+    private async Task<State> UndoAsync()
+    {
+        End = await new Undoing(job, journal, replay, runner).RunAsync(maySkip: !isSkipUsed).ConfigureAwait(false)
+            ?? throw new OperationCanceledException(held.Token);
+        return State.Ended;
+    }
+
+    private RunEnd Suspension()
+    {
+        DateTimeOffset? due = replay.Open.NextDue;
+        DateTimeOffset again = held.Store.Time.GetUtcNow() + UnreadableSignalPause;
+        string? problem = work.Mailbox.Problem;
+        due = problem is not null && !(due < again) ? again : due;
+
+        // While a step waits for its next attempt, its last error is that of the job.
+        bool retries = replay.Open.Steps > 0;
+        bool awaitsSignal = replay.Open.SignalWaits.Count > 0;
+
+        // A job that waits only for one kind of signal, and has got another, may wait for ever.
+        problem ??= awaitsSignal && replay.Open.Unfinished == 0 ? work.Mailbox.DescribeUnread() : null;
+        RunEnd waiting = RunEnd.Waiting(replay.Open.Describe(), due, journal.Entries.Revision);
+        return waiting.Then(
+            (record, now) =>
+            {
+                // A signal that has come since the last look must wake the job at once (J11).
+                bool hasNews = awaitsSignal && record.Signals > work.Mailbox.Seen;
+                JobRecord waits = (hasNews ? record.Woken(now) : record) with { Version = replay.Version };
+                return IsStopping ? waits
+                    : retries && runner.LastError is { } error ? waits.WithStepFailure(error, now)
+                    : waits with { Error = problem is null ? (retries ? waits.Error : null) : JobRecord.Cut(problem) };
+            }
+        );
+    }
+
+    private State EndWith(RunEnd end)
+    {
+        End = end;
+        return State.Ended;
+    }
+
+    private void ThrowIfHalted()
+    {
+        if (work.Failure is { } failure)
+        {
+            ExceptionDispatchInfo.Throw(failure);
+        }
+
+        if (held.IsStopped || held.Token.IsCancellationRequested)
+        {
+            throw new OperationCanceledException(held.Token);
+        }
+    }
+
+    /// <summary>Of the function's exceptions, only a failure and the cancel say something about the job. Any other is a mistake.</summary>
+    private void ThrowIfFaulty()
+    {
+        Exception? thrown = replay.Thrown;
+        bool isExpected =
+            thrown is null
+            || StepFailures.FailureIn(thrown) is not null
+            || (replay.CancelledAt is not null && thrown is OperationCanceledException)
+            || StepFailures.IsCancel(thrown);
+        Exception? fault = replay.Fault ?? (isExpected ? null : thrown);
+        if (fault is not null)
+        {
+            bool isKnown = fault is WorkflowFaultException || JobValues.IsForOtherVersion(fault);
+            ExceptionDispatchInfo.Throw(isKnown ? fault : WorkflowFaults.Threw(fault));
+        }
+    }
+
+    /// <summary>Waits for the work that has begun. If the job will be undone, its steps and children are told at once.</summary>
+    private async Task DrainAsync()
+    {
+        bool isCancelling = false;
+        while (true)
+        {
+            AsyncStateTracker.Token seen = changed.CurrentState;
+            work.Collect(replay);
+            if (!work.IsActive)
+            {
+                return;
+            }
+
+            if (!isCancelling && (held.IsStopped || StepFailures.FailureIn(replay.Thrown) is not null))
+            {
+                isCancelling = true;
+                held.Cancel(held.Worker.Options.DrainTimeout);
+                await stopNow.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+                // The next claim does this again, so an error loses nothing.
+                Task children = held.IsStopped
+                    ? held.Worker.Queue.StopChildrenAsync(held.Id, held.Newest, held.Token)
+                    : Task.CompletedTask;
+                await children.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            await idle.UntilAsync(seen, null, default).ConfigureAwait(false);
+        }
+    }
+}
