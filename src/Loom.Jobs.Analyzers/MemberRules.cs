@@ -28,6 +28,8 @@ internal static class MemberRules
             ("System.Diagnostics.Stopwatch", "Elapsed" or "ElapsedMilliseconds" or "ElapsedTicks") => Rules.Time,
             ("System.Threading.Tasks.Task" or "System.Threading.Tasks.ValueTask", "Result")
                 when !WasAwaited(read.Instance) => Rules.Blocking,
+            ("System.Threading.Tasks.Task", "IsCompleted" or "IsCompletedSuccessfully")
+                when IsPolledSignal(read.Instance) => Rules.NoAwait,
             _ => null,
         };
 
@@ -73,6 +75,7 @@ internal static class MemberRules
         {
             "Delay" or "WaitAsync" => Rules.Delay,
             "Wait" or "WaitAll" or "WaitAny" => WasAwaited(task) ? null : Rules.Blocking,
+            "WhenEach" => Rules.NoAwait,
             "Run" or "ContinueWith" => Rules.Effect,
             _ => null,
         };
@@ -127,16 +130,29 @@ internal static class MemberRules
             );
 
     /// <summary>A generator with a seed gives the same values in each replay.</summary>
-    private static bool IsSeeded(IOperation? random)
+    private static bool IsSeeded(IOperation? random) =>
+        OriginOf(random) is IObjectCreationOperation { Arguments.Length: > 0 };
+
+    /// <summary>A wait takes its signal only while it is awaited.</summary>
+    private static bool IsPolledSignal(IOperation? task) =>
+        OriginOf(task) is IInvocationOperation { TargetMethod.Name: "WaitForSignalAsync" }
+        && !RootOf(task!)
+            .Descendants()
+            .OfType<IAwaitOperation>()
+            .SelectMany(one => one.Descendants())
+            .Any(one => SymbolEqualityComparer.Default.Equals(SymbolOf(one), SymbolOf(task)));
+
+    /// <summary>The expression that a local variable was declared with, or else the expression itself.</summary>
+    private static IOperation? OriginOf(IOperation? value)
     {
-        IOperation? made = random is ILocalReferenceOperation { Local: var local }
-            ? RootOf(random)
+        IOperation? made = value is ILocalReferenceOperation { Local: var local }
+            ? RootOf(value)
                 .Descendants()
                 .OfType<IVariableDeclaratorOperation>()
                 .FirstOrDefault(one => SymbolEqualityComparer.Default.Equals(one.Symbol, local))
                 ?.Initializer?.Value
-            : random;
-        return ((made as IConversionOperation)?.Operand ?? made) is IObjectCreationOperation { Arguments.Length: > 0 };
+            : value;
+        return (made as IConversionOperation)?.Operand ?? made;
     }
 
     /// <summary>

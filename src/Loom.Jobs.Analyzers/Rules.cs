@@ -72,6 +72,12 @@ internal static class Rules
         "'{0}' may have another order in a replay, and a number then stands for another item. Name each step after its item, or return the list from a step."
     );
 
+    public static readonly DiagnosticDescriptor NoAwait = Rule(
+        12,
+        "A workflow waits in a way that Loom cannot see",
+        "Loom cannot see that {0} waits for a call of the job. Await Task.WhenAny in a loop."
+    );
+
     public static ImmutableArray<DiagnosticDescriptor> All =>
         [
             Time,
@@ -85,6 +91,7 @@ internal static class Rules
             SwallowedCancel,
             WrongCatch,
             NumberedSteps,
+            NoAwait,
         ];
 
     private static DiagnosticDescriptor Rule(int number, string title, string message) =>

@@ -99,6 +99,26 @@ internal sealed class JobQuotaTests
     }
 
     [Test]
+    public async Task Many_jobs_of_one_step_leave_the_reserve_too_and_run_no_step_twice()
+    {
+        await using StepQueue queue = new(options: new LoomOptions { QuotaBytes = 1_500_000 });
+        queue["main"] = job => job.StepAsync("only", async _ =>
+            {
+                await queue.Note(job.Id);
+                await job.HeartbeatAsync(1);
+                return new byte[20_000];
+            });
+        await queue.Test.Store.PutAsync("data", new byte[1_000_000]);
+        await Task.WhenAll(Enumerable.Range(0, 30).Select(i => queue.EnqueueAsync(id: $"{i}")));
+
+        queue.Start(options => options.MaxConcurrency = 2);
+        await queue.Test.RunJobsAsync(TimeSpan.FromMinutes(2));
+
+        Assert.That(queue.Notes.Split(", "), Is.Unique.And.Length.InRange(5, 25));
+        Assert.That(queue.Test.Store.Status.Alarms, Is.Empty);
+    }
+
+    [Test]
     [Category(Tier.Slow)]
     public async Task A_handler_that_runs_for_days_does_not_fill_a_test_store()
     {

@@ -233,7 +233,7 @@ internal sealed partial record JobRecord
             HasJournal = true,
         };
 
-    /// <summary>This new job as the next run of one that has ended, so that it gets the signals in that job's data.</summary>
+    /// <summary>This new job as the next run of one that has ended, so that it gets the ids of the signals in that job's data.</summary>
     public JobRecord InPlaceOf(JobRecord ended) =>
         this with
         {

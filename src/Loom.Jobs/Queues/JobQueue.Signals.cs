@@ -34,9 +34,9 @@ public sealed partial class JobQueue
         SignalAsync(id, signal, signalId: null, cancellationToken);
 
     /// <summary>
-    /// Sends a job a message, and first enqueues that job if it does not exist or has ended. If the workflow returns before
-    /// it has read the message, it starts again with this payload. A dead job keeps its unread signals for its retry or its next
-    /// start, and only a cancel drops them. So one job for each customer can handle all of that customer's messages.
+    /// Sends a job a message, and first enqueues that job if it does not exist, is done or was cancelled. If the workflow returns before
+    /// it has read the message, it starts again with this payload. Only a cancel drops unread signals.
+    /// So one job for each customer can handle all of that customer's messages.
     /// </summary>
     /// <param name="payload">The payload, in case the job must be started.</param>
     /// <param name="options">The options of that job. They must have an <see cref="JobOptions.Id"/>.</param>
@@ -44,7 +44,7 @@ public sealed partial class JobQueue
     /// <param name="signalId">Makes the call safe to repeat: the job ignores a second signal with this id.</param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <exception cref="LoomException">
-    /// SignalRefused, if the job is of another kind, is being undone, or has 1,000 unread signals. Nothing was applied.
+    /// SignalRefused, if the job is of another kind, is dead, is being undone, or has 1,000 unread signals. Nothing was applied.
     /// </exception>
     public Task SignalOrEnqueueAsync<TJob, T>(
         TJob payload,
@@ -143,12 +143,9 @@ public sealed partial class JobQueue
         }
 
         DateTimeOffset now = time.GetUtcNow();
-        bool starts = sending.Start is not null && job?.Record is null or { IsOpen: false, AwaitsUndo: false };
-        string? why =
-            !starts ? WhyRefused(sending, job?.Record.Settled(now), counts)
-            : job?.Record.State == JobState.Dead ? WhyFull(counts)
-            : null;
-        if (why is not null)
+        bool starts =
+            sending.Start is not null && job?.Record is null or { State: JobState.Done or JobState.Cancelled };
+        if (!starts && WhyRefused(sending, job?.Record.Settled(now), counts) is { } why)
         {
             throw JobErrors.SignalRefused(Name, sending.JobId, sending.Kind, why);
         }
@@ -186,7 +183,7 @@ public sealed partial class JobQueue
         return writes;
     }
 
-    /// <summary>Starts a job that has ended again. It keeps the ids of its signals, and a dead one also those that it has not read.</summary>
+    /// <summary>Starts a job that has ended again. It keeps the ids of its signals.</summary>
     private List<Operation> RestartOf(StoredJob ended, JobRecord record, ReadOnlyMemory<byte> payload)
     {
         List<Operation> writes = [JobWrites.MarkAsEnqueue(Keys, ended.Id), .. MoveOf(ended, record)!];
@@ -195,13 +192,8 @@ public sealed partial class JobQueue
             writes.Add(Keys.DataOf(record).Put(JobWrites.Payload, payload));
         }
 
-        if (ended.Record.State != JobState.Dead)
-        {
-            JobKeys.Family signals = Keys.SignalsOf(record);
-            writes.Add(
-                new DeleteOperation(new(JobKeys.SignalKey(signals, 0), JobKeys.SignalKey(signals, record.Signals)))
-            );
-        }
+        JobKeys.Family signals = Keys.SignalsOf(record);
+        writes.Add(new DeleteOperation(new(JobKeys.SignalKey(signals, 0), JobKeys.SignalKey(signals, record.Signals))));
 
         return writes;
     }
@@ -210,8 +202,9 @@ public sealed partial class JobQueue
     {
         if (job is not { IsOpen: true, EndsAs: null })
         {
-            return job is null
-                ? "The queue has no such job. Check the id and the queue"
+            return job is null ? "The queue has no such job. Check the id and the queue"
+                : job.State == JobState.Dead
+                    ? "The job is dead, and keeps the signals that it has. Retry it, or remove it"
                 : "The job has ended, or is being undone";
         }
 
@@ -220,13 +213,10 @@ public sealed partial class JobQueue
             return $"The job is of the kind '{job.Kind}'. Use another id";
         }
 
-        return WhyFull(counts);
-    }
-
-    private static string? WhyFull(RangeResult[] counts) =>
-        counts is [{ TotalCount: >= SignalRecord.MaxUnread }, ..]
+        return counts is [{ TotalCount: >= SignalRecord.MaxUnread }, ..]
             ? $"The job has {SignalRecord.MaxUnread} unread signals. Try again when its workflow has read some"
             : null;
+    }
 
     private sealed record Sending(string JobId, string Kind, ReadOnlyMemory<byte> Value, string? SignalId)
     {

@@ -135,7 +135,7 @@ public sealed partial class WorkflowContext
     /// delivered once, in the order of sending, also if it arrived before the wait.
     /// </summary>
     /// <param name="timeout">How long to wait from <see cref="UtcNow"/>: at most 100 years, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
-    /// <returns>The signal. A wait that has lost a <c>Task.WhenAny</c> takes none, unless you await it again.</returns>
+    /// <returns>The signal. A wait takes one only while you await it, so the loser of a <c>Task.WhenAny</c> takes none.</returns>
     /// <exception cref="StepFailedException">No signal arrived in time. A later one is kept for the next wait.</exception>
     /// <exception cref="JobCanceledException">The job was cancelled, or has passed its deadline.</exception>
     public Task<T> WaitForSignalAsync<T>(TimeSpan timeout)

@@ -158,9 +158,7 @@ public sealed class RaceTests
     }
 
     [Test]
-    public async Task A_cancel_that_wins_a_race_is_thrown_by_the_next_call(
-        [Values("step", "helper", "continue", "race")] string next
-    )
+    public async Task A_cancel_is_thrown_by_a_race([Values("step", "helper", "continue", "race")] string next)
     {
         await using StepQueue queue = new();
         queue["main"] = async job =>
@@ -193,10 +191,7 @@ public sealed class RaceTests
 
         await queue.Jobs.CancelAsync(Id);
 
-        Assert.That(
-            ((await queue.RunAsync()).State, queue.Notes),
-            Is.EqualTo((JobState.Cancelled, next == "race" ? "" : "goodbye"))
-        );
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Cancelled, "goodbye")));
     }
 
     [Test]
@@ -212,5 +207,185 @@ public sealed class RaceTests
         });
 
         Assert.That((await queue.BeginAsync(advance: FromMinutes(5))).Error, Does.Contain("no call of its job"));
+    }
+
+    [Test]
+    public async Task A_helper_in_a_race_cleans_up_after_the_workflow_has_thrown([Values] bool isCancelled)
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            async Task PayAsync()
+            {
+                try
+                {
+                    await job.DelayAsync("deposit", FromDays(1));
+                }
+                finally
+                {
+                    await queue.Step(job, "refund", hasUndo: false);
+                    await queue.Step(job, "tell", hasUndo: false);
+                }
+            }
+
+            await await Task.WhenAny(PayAsync(), job.DelayAsync("limit", FromHours(1)));
+            throw new JobFailedException("Too late.");
+        };
+        await queue.BeginAsync();
+
+        await (isCancelled ? queue.Jobs.CancelAsync(Id) : Task.CompletedTask);
+
+        JobState end = isCancelled ? JobState.Cancelled : JobState.Dead;
+        Assert.That(((await queue.RunAsync(FromHours(2))).State, queue.Notes), Is.EqualTo((end, "refund, tell")));
+    }
+
+    [Test]
+    public async Task Branches_that_wait_for_a_semaphore_do_not_begin_after_a_cancel()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            using SemaphoreSlim two = new(2);
+            async Task BranchAsync(int number)
+            {
+                await two.WaitAsync();
+                try
+                {
+                    await queue.Step(job, $"vm {number}", hasUndo: false);
+                    await job.DelayAsync($"boot {number}", FromHours(1));
+                }
+                finally
+                {
+                    two.Release();
+                }
+            }
+
+            await Task.WhenAll(Enumerable.Range(0, 6).Select(BranchAsync));
+        };
+        await queue.BeginAsync();
+
+        await queue.Jobs.CancelAsync(Id);
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Cancelled));
+        Assert.That(queue.Notes.Split(", "), Is.EquivalentTo((string[])["vm 0", "vm 1"]));
+    }
+
+    [Test]
+    public async Task A_listener_hears_each_signal_after_races_that_it_and_its_waits_have_lost(
+        [Values] bool isCancelled
+    )
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            TaskCompletionSource enough = new();
+            async Task ListenAsync()
+            {
+                for (int round = 0, heard = 0; heard < 3; round++)
+                {
+                    Task<Purchase> next = job.WaitForSignalAsync<Purchase>(InfiniteTimeSpan);
+                    if (await Task.WhenAny(next, job.DelayAsync($"tick {round}", FromHours(1))) == next)
+                    {
+                        await queue.Step(job, $"{(await next).Amount}", hasUndo: false);
+                        heard++;
+                    }
+                }
+
+                enough.SetResult();
+            }
+
+            await Task.WhenAny(ListenAsync(), job.DelayAsync("first", FromMinutes(1)));
+            await enough.Task;
+        };
+        await queue.BeginAsync(advance: FromMinutes(150));
+
+        for (int amount = 1; amount <= 3 && !isCancelled; amount++)
+        {
+            await queue.Jobs.SignalAsync(Id, new Purchase(amount));
+        }
+
+        await (isCancelled ? queue.Jobs.CancelAsync(Id) : Task.CompletedTask);
+        Assert.That(
+            ((await queue.RunAsync()).State, queue.Notes),
+            Is.EqualTo(isCancelled ? (JobState.Cancelled, "") : (JobState.Done, "1, 2, 3"))
+        );
+    }
+
+    [Test]
+    public async Task A_wait_that_loses_against_a_timer_which_is_already_over_takes_no_signal()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            Task timer = job.DelayAsync("timer", Zero);
+            await timer;
+            await Task.WhenAny(timer, job.WaitForSignalAsync<Approval>(InfiniteTimeSpan));
+            await job.DelayAsync("pause", FromHours(1));
+            await job.WaitForSignalAsync<Approval>(InfiniteTimeSpan);
+        };
+        await queue.BeginAsync();
+
+        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
+
+        Assert.That((await queue.RunAsync(FromMinutes(61))).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task The_shorter_wait_wins_however_late_the_worker_is([Values] bool isSignal)
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            Task longer = job.DelayAsync("longer", FromMinutes(20));
+            Task winner = await Task.WhenAny(
+                longer,
+                isSignal
+                    ? job.WaitForSignalAsync<Approval>(FromMinutes(10))
+                    : job.DelayAsync("shorter", FromMinutes(10))
+            );
+            try
+            {
+                await winner;
+            }
+            catch (StepFailedException) { }
+
+            job.SetResult(winner == longer);
+        };
+        await queue.BeginAsync();
+
+        await queue.Jobs.PauseAsync();
+        await queue.Test.AdvanceAsync(FromHours(1));
+        await queue.Jobs.ResumeAsync();
+        await queue.RunAsync();
+
+        Assert.That((await queue.EndAsync()).GetResult<bool>(), Is.False);
+    }
+
+    [Test]
+    public async Task A_failure_that_the_workflow_has_no_use_for_does_not_fail_it(
+        [Values("loser", "caught with another")] string how
+    )
+    {
+        await using StepQueue queue = new();
+        queue.Broken.UnionWith(["a", "b"]);
+        queue["main"] = async job =>
+        {
+            async Task FailAsync(string name, int minutes)
+            {
+                await job.DelayAsync("before " + name, FromMinutes(minutes));
+                await queue.Fragile(job, name);
+            }
+
+            Task a = FailAsync("a", 2);
+            await (how == "loser" ? Task.WhenAny(a, job.DelayAsync("soon", FromMinutes(1))) : Task.CompletedTask);
+            await job.DelayAsync("pause", FromMinutes(5));
+            try
+            {
+                await (how == "loser" ? Task.CompletedTask : Task.WhenAll(FailAsync("b", 1), a));
+            }
+            catch (StepFailedException) { }
+        };
+
+        Assert.That((await queue.BeginAsync(advance: FromMinutes(10))).State, Is.EqualTo(JobState.Done));
     }
 }

@@ -52,23 +52,38 @@ public sealed class UnreadSignalTests
     }
 
     [Test]
-    public async Task The_next_start_of_a_dead_job_gets_its_unread_signals_and_that_of_a_cancelled_one_does_not(
-        [Values] bool isCancelled
-    )
+    public async Task A_dead_job_keeps_its_signals_for_its_retry_and_refuses_further_ones()
     {
         await using StepQueue queue = new();
         queue.Broken.Add("1");
         queue["main"] = job => ReadAsync(queue, job);
         await SendAsync(queue, 1);
         await SendAsync(queue, 2);
-        await (isCancelled ? queue.Jobs.CancelAsync(Id) : Task.CompletedTask);
         queue.Start();
         await queue.RunAsync();
 
-        await SendAsync(queue, 3);
+        LoomException? refusal = await Assert.CatchAsync<LoomException>(() => SendAsync(queue, 3));
+        queue.Broken.Clear();
+        await queue.Jobs.RetryAsync(Id);
         await queue.RunAsync();
 
-        Assert.That(queue.Notes, Is.EqualTo(isCancelled ? "3" : "2, 3"));
+        Assert.That(refusal!.Message, Does.Contain("Retry it"));
+        Assert.That(queue.Notes, Is.EqualTo("1, 2"));
+    }
+
+    [Test]
+    public async Task The_next_start_of_a_cancelled_job_gets_none_of_its_signals()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = job => ReadAsync(queue, job);
+        await SendAsync(queue, 1);
+        await queue.Jobs.CancelAsync(Id);
+
+        await SendAsync(queue, 2);
+        queue.Start();
+        await queue.RunAsync();
+
+        Assert.That(queue.Notes, Is.EqualTo("2"));
     }
 
     [Test]

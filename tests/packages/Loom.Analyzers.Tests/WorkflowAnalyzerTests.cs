@@ -71,6 +71,11 @@ internal sealed class WorkflowAnalyzerTests
         11,
         """var due = new System.Collections.Concurrent.ConcurrentDictionary<string, int>(); await Task.WhenAll(due.Keys.Select((payee, i) => job.CallChildAsync("pay" + i, order)));"""
     )]
+    [TestCase(12, """await foreach (Task<string> paid in Task.WhenEach(PayAsync(job))) { }""")]
+    [TestCase(
+        12,
+        """Task stop = job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(1)); while (!stop.IsCompleted) { await PayAsync(job); }"""
+    )]
     public async Task A_mistake_gets_its_warning(int rule, string body) =>
         Assert.That((await Snippet.Of(body).AnalyzeAsync()).Select(one => one.Id), Is.EqualTo([$"LOOMJOB{rule:D3}"]));
 

@@ -19,8 +19,8 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
 
     public StepEntries Entries => entries;
 
-    /// <summary>Whether the store has refused the journal's last growth. Each step must then be recorded before it runs (J5).</summary>
-    public bool IsShortOfSpace { get; private set; } = held.Waited.WaitsFor == JournalFullException.WaitsFor;
+    /// <summary>Whether the store has refused the last growth of a journal here. Each step must then be recorded before it runs (J5).</summary>
+    public bool IsShortOfSpace => held.Worker.IsShortOfSpace || held.Waited.WaitsFor == JournalFullException.WaitsFor;
 
     /// <summary>The first end that is being written, or null if none is.</summary>
     public StepOrder? FirstWriting
@@ -193,7 +193,7 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
 
     /// <summary>
     /// A new entry leaves a tenth of the quota free, so that jobs can still be claimed, ended and undone (J5). Only a step
-    /// that has already done its work may use that reserve.
+    /// that has already begun its work may use that reserve.
     /// </summary>
     /// <exception cref="JournalFullException">The call has not begun, and must wait for space.</exception>
     private async ValueTask<TransactionResult> SendLeavingReserveAsync(
@@ -210,13 +210,13 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
                 // The mark takes the place of the condition that the entry is missing, which it implies.
                 Compare[] marked = [Backlog.IsGrowth(((PutOperation)writes[0]).Key), guards[0], .. guards.AsSpan(2)];
                 TransactionResult result = await SendAsync(entry, marked, writes, own).ConfigureAwait(false);
-                IsShortOfSpace = false;
+                held.Worker.IsShortOfSpace = false;
                 return result;
             }
             catch (LoomException refusal) when (Backlog.IsNoRoom(refusal))
             {
-                IsShortOfSpace = true;
-                if (entry is not { Kind: JobStepKind.Step, Attempts: > 0 })
+                held.Worker.IsShortOfSpace = true;
+                if (entry is not ({ Attempts: > 0 } or { Progress.IsEmpty: false }))
                 {
                     throw new JournalFullException(refusal);
                 }

@@ -97,7 +97,10 @@ internal sealed class OpenCalls
     public string Describe()
     {
         const int Named = 3;
-        string first = string.Join(", ", all.Where(call => !call.HasLostRace).Take(Named).Select(call => call.Subject));
+        string first = string.Join(
+            ", ",
+            all.Where(call => call.Receiver != Receiver.None).Take(Named).Select(call => call.Subject)
+        );
         return all.Count > Named ? $"{first} and {all.Count - Named} more"
             : first is "" ? "its children"
             : first;

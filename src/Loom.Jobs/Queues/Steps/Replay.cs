@@ -16,9 +16,6 @@ internal sealed class Replay
     /// <summary>The results of a journal are in the memory of its worker, and one job must not fill the store.</summary>
     public const int MaxMebibytes = 256;
 
-    /// <summary>A loop of <c>Task.WhenAny</c> that awaits no winner never meets the cancel. It is left after so many calls.</summary>
-    private const int MaxCallsPastCancel = 100;
-
     /// <summary>The code between two calls takes microseconds. This leaves room for a machine that is overloaded.</summary>
     private static readonly TimeSpan BlockedAfter = TimeSpan.FromSeconds(10);
 
@@ -99,11 +96,11 @@ internal sealed class Replay
         unasked.Any(key => Entries.Find(key) is { HasEnded: false } entry && IsDroppedHere(entry));
 
     /// <summary>
-    /// The cancel, if it has won a <c>Task.WhenAny</c> and the workflow goes on as after a success. Its next call must then
-    /// throw it, and not run. It is null otherwise.
+    /// The cancel, if the calling branch of the workflow has not met it, as one that has waited for a semaphore. Its call must
+    /// then throw it, and not run. It is null otherwise.
     /// </summary>
     public JobCanceledException? UnseenCancel =>
-        CancelledAt == Delivered && Failures.FailedWinner is not null ? new JobCanceledException(cancelReason) : null;
+        CancelledAt is not null && !scheduler.HasCallerSeenCancel ? new JobCanceledException(cancelReason) : null;
 
     /// <summary>Whether an earlier run has come past this point.</summary>
     public bool IsReplaying => Entries.LastAfter?.CompareTo(Delivered) >= 0;
@@ -242,7 +239,8 @@ internal sealed class Replay
 
     private void EndPastCancel(StepCall call, JobCanceledException cancel)
     {
-        if (++callsPastCancel <= MaxCallsPastCancel)
+        // A loop that awaits none of its calls directly never meets the cancel.
+        if (++callsPastCancel <= MaxCalls)
         {
             call.End(null, cancel);
         }
@@ -336,9 +334,7 @@ internal sealed class Replay
     {
         foreach (StepCall call in Open.SignalWaits)
         {
-            bool isAwaited = TaskWaiters.LeadsTo(call.Task, running!);
-            call.WasAwaited |= isAwaited;
-            call.HasLostRace = call.WasAwaited && !isAwaited;
+            call.Receiver = IsFinished ? Receiver.None : TaskWaiters.ReceiverOf(call.Task, running!);
         }
     }
 
@@ -361,7 +357,7 @@ internal sealed class Replay
         }
 
         StepFailedException? failure = entry.State == JobState.Dead ? Failures.Add(call, entry) : null;
-        call.WasAwaited |= TaskWaiters.IsAwaited(call.Task);
+        call.WasAwaited = TaskWaiters.WasEverAwaited(call.Task);
         (int, bool) before = (byName.Count, IsFinished);
         Failures.BeginTurn(call);
         scheduler.Resume(() => call.End(value, failure));
@@ -384,16 +380,31 @@ internal sealed class Replay
         CancelledAt = cancel.Order;
         cancelReason = cancel.Error ?? "The job was cancelled.";
         List<StepCall> open = [.. Open.All];
+        bool reachesWorkflow = open.Exists(call => TaskWaiters.ReceiverOf(call.Task, running!) == Receiver.Workflow);
+        HashSet<Task> seen = [];
+        List<Task> races = [];
         foreach (StepCall call in open)
         {
             call.HasEnded = true;
             Open.Remove(call);
+            TaskWaiters.AddRaces(call.Task, seen, races);
+        }
+
+        // The races come first. A cancelled call would win them, and the workflow would go on as after a success.
+        foreach (Task race in races)
+        {
+            scheduler.Resume(() => TaskWaiters.TryFail(race, new JobCanceledException(cancelReason)));
         }
 
         foreach (StepCall call in open)
         {
-            Failures.BeginTurn(call);
             scheduler.Resume(() => call.End(null, new JobCanceledException(cancelReason)));
+        }
+
+        // The workflow may wait for a helper in a way that passes no exception on.
+        if (!reachesWorkflow && !IsFinished)
+        {
+            Thrown = new JobCanceledException(cancelReason);
         }
     }
 }

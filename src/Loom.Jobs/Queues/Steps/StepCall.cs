@@ -68,11 +68,8 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// <summary>Whether the workflow has awaited its task at some time.</summary>
     public bool WasAwaited { get; set; }
 
-    /// <summary>
-    /// Whether the workflow has awaited this wait for a signal and no longer does, as the loser of <c>Task.WhenAny</c>. A
-    /// signal that it took would be lost. If the workflow awaits it again, it counts again.
-    /// </summary>
-    public bool HasLostRace { get; set; }
+    /// <summary>For a wait for a signal: who would get that. With no receiver it takes none, until it is awaited.</summary>
+    public Receiver Receiver { get; set; } = Receiver.Workflow;
 
     public StepRecord NewEntry(int version, DateTimeOffset startedAt) =>
         new()

@@ -8,8 +8,10 @@ internal sealed class StepFailures
 {
     private readonly List<Given> all = [];
 
-    // The exceptions of helper methods that nothing awaited when they failed.
-    private readonly List<Exception> unawaited = [];
+    // The async methods that have failed. One that was awaited before has lost a race, or has passed its exception on.
+    private readonly List<(Task Task, bool WasAwaited)> methods = [];
+
+    private readonly List<(Exception Exception, bool WasAwaited)> unobserved = [];
 
     // The tasks that may wake the workflow in this turn without throwing, as the winner of Task.WhenAny does.
     private readonly List<Task> racers = [];
@@ -44,18 +46,9 @@ internal sealed class StepFailures
 
     public void WatchRacesOf(Task task) => TaskWaiters.AddRacers(task, racers);
 
-    public void AddUnawaited(Exception exception) => unawaited.Add(exception);
+    public void AddMethod(Task faulted, bool wasAwaited) => methods.Add((faulted, wasAwaited));
 
-    public void NoteThrown(Exception exception)
-    {
-        racers.RemoveAll(HasFailed);
-
-        // Task.WhenAll throws only one exception, which stands for all.
-        if (unawaited.Contains(exception))
-        {
-            unawaited.Clear();
-        }
-    }
+    public void NoteThrown() => racers.RemoveAll(HasFailed);
 
     /// <summary>The entry whose failure has ended the workflow, or null if the workflow has failed for a reason of its own.</summary>
     /// <param name="failure">What it has thrown.</param>
@@ -79,10 +72,21 @@ internal sealed class StepFailures
             one is { WasThrown: true, Call.Kind: not JobStepKind.Signal } && one.Entry.Order.CompareTo(call.After) <= 0
         )?.Entry;
 
-    /// <summary>The first failure of a step, a child or a helper method that the workflow has never awaited.</summary>
+    /// <summary>
+    /// The first failure of a step, a child or a helper method that the workflow has never awaited. The loser of a race may
+    /// fail, but not by a bug.
+    /// </summary>
     public Exception? FirstIgnored() =>
-        all.Find(one => one.Call.Kind != JobStepKind.Signal && !one.Call.WasAwaited && !WasSeen(one.Call))?.Failure
-        ?? unawaited.FirstOrDefault();
+        all.Find(one =>
+            one.Call is { Kind: not JobStepKind.Signal, WasAwaited: false } && !TaskWaiters.WasObserved(one.Call.Task)
+        )?.Failure
+        ?? Unobserved().FirstOrDefault(one => !one.WasAwaited || FailureIn(one.Exception) is null).Exception;
+
+    /// <summary>The first failure of a step behind the cancel that has ended a helper method which nothing awaits.</summary>
+    public Exception? FirstOfCleanUp(StepOrder cancel) =>
+        Unobserved()
+            .Select(one => one.Exception)
+            .FirstOrDefault(one => EntryOf(one, default)?.After.CompareTo(cancel) >= 0);
 
     /// <summary>The failures behind a place that never reached the workflow's code, because <c>Task.WhenAll</c> threw another.</summary>
     public IEnumerable<StepRecord> UnthrownAfter(StepOrder place) =>
@@ -90,9 +94,17 @@ internal sealed class StepFailures
 
     private static bool HasFailed(Task task) => task.IsFaulted || task.IsCanceled;
 
-    /// <summary>Whether the workflow has seen the failure of this call, or one beside it.</summary>
-    private bool WasSeen(StepCall call) =>
-        Enumerable.Reverse(all).TakeWhile(one => one.Entry.Order.CompareTo(call.After) > 0).Any(one => one.WasThrown);
+    private List<(Exception Exception, bool WasAwaited)> Unobserved()
+    {
+        // To read an exception observes it, so each is read once and kept.
+        unobserved.AddRange(
+            methods
+                .Where(one => !TaskWaiters.WasObserved(one.Task))
+                .Select(one => (one.Task.Exception!.InnerException!, one.WasAwaited))
+        );
+        methods.Clear();
+        return unobserved;
+    }
 
     private sealed record Given(StepCall Call, StepRecord Entry, StepFailedException Failure)
     {

@@ -14,8 +14,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     // Steps that are due, while as many run as the worker runs jobs.
     private readonly Queue<StepCall> queuedSteps = [];
 
-    // Sleeps that are over, and that must not win a race against a signal which was sent in time.
-    private readonly List<StepCall> behindSignals = [];
+    private readonly List<(StepCall Call, StepRecord Entry)> overSleeps = [];
 
     private Task lastOrdered = Task.CompletedTask;
     private int active;
@@ -60,8 +59,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             }
         }
 
-        behindSignals.ForEach(replay.Open.ToExamine.Enqueue);
-        behindSignals.Clear();
+        EndSleeps(replay, now);
         while (runningSteps < held.Worker.Options.MaxConcurrency && queuedSteps.TryDequeue(out StepCall? step))
         {
             runningSteps++;
@@ -139,23 +137,41 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     private void ExamineSleep(Replay replay, StepCall call, DateTimeOffset now)
     {
         StepRecord entry = EntryToContinue(replay, call, now);
-        if (TryWait(replay, call, entry, now))
+        if (!TryWait(replay, call, entry, now))
+        {
+            overSleeps.Add((call, entry));
+        }
+    }
+
+    /// <summary>A worker may come late, when several things have happened. They must end in the order of their times.</summary>
+    private void EndSleeps(Replay replay, DateTimeOffset now)
+    {
+        if (overSleeps.Count == 0)
         {
             return;
         }
 
-        if (
-            IsServingSignal(replay)
-            || Mailbox.FindFirst(WaitsOf(replay, now))?.Signal.SentAt <= entry.StartedAt + call.Delay
-        )
+        List<(StepCall Call, StepRecord Entry)> waits = WaitsOf(replay, now);
+        DateTimeOffset? signal = Mailbox.FindFirst(waits)?.Signal.SentAt;
+        DateTimeOffset? timeout = waits.Count == 0 ? null : waits.Min(EndOf);
+        bool isServing = IsServingSignal(replay);
+        foreach ((StepCall Call, StepRecord Entry) sleep in overSleeps.DistinctBy(one => one.Call).OrderBy(EndOf))
         {
-            behindSignals.Add(call);
+            if (isServing || signal <= EndOf(sleep) || timeout < EndOf(sleep))
+            {
+                replay.Open.ToExamine.Enqueue(sleep.Call);
+            }
+            else
+            {
+                Begin(sleep.Call, () => journal.WriteAsync(journal.Ended(sleep.Call, sleep.Entry, error: null)));
+            }
         }
-        else
-        {
-            Begin(call, () => journal.WriteAsync(journal.Ended(call, entry, error: null)));
-        }
+
+        overSleeps.Clear();
     }
+
+    private static DateTimeOffset EndOf((StepCall Call, StepRecord Entry) wait) =>
+        wait.Entry.StartedAt + wait.Call.Delay;
 
     /// <summary>Returns false if the time of a wait is over. It is computed anew in each run, so a new version can change it.</summary>
     private bool TryWait(Replay replay, StepCall call, StepRecord entry, DateTimeOffset now)
@@ -181,7 +197,8 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     private List<(StepCall Call, StepRecord Entry)> WaitsOf(Replay replay, DateTimeOffset now) =>
         [
             .. replay
-                .Open.SignalWaits.Where(static call => !call.HasLostRace)
+                .Open.SignalWaits.Where(static call => call.Receiver != Receiver.None)
+                .OrderByDescending(static call => call.Receiver)
                 .Select(call => (call, EntryToContinue(replay, call, now))),
         ];
 
@@ -210,7 +227,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             return;
         }
 
-        foreach ((StepCall call, StepRecord entry) in waits)
+        foreach ((StepCall call, StepRecord entry) in waits.OrderBy(EndOf))
         {
             if (!TryWait(replay, call, entry, now))
             {

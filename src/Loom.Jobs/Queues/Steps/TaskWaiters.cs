@@ -1,28 +1,83 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 
 namespace Loom.Jobs;
 
+/// <summary>Who would get the result of a task.</summary>
+internal enum Receiver
+{
+    /// <summary>The result would be lost, as that of the loser of <c>Task.WhenAny</c>.</summary>
+    None,
+
+    /// <summary>A helper method without a result that the workflow does not await now, such as a loop that listens for signals.</summary>
+    Background,
+
+    Workflow,
+}
+
 /// <summary>
-/// Finds out what waits for a task of a workflow. Loom needs that to know which call has lost a <c>Task.WhenAny</c>, and
-/// which has won one by failing.
+/// Finds out what waits for a task of a workflow. <c>Task.WhenAny</c> throws nothing and leaves its losers alive, so Loom
+/// must look behind it. Otherwise a loser would swallow a signal, and a failure or a cancel would pass for a success.
 /// </summary>
 /// <remarks>
-/// No public member of a task tells this, so two private fields are read. The tests of races fail if a version of .NET
-/// renames one. Only the workflow's own thread changes them, and it does not run meanwhile.
+/// No public member of a task tells this, so private ones are used. The tests of races fail if a version of .NET renames
+/// one. Only the workflow's own thread changes them, and it does not run meanwhile.
 /// </remarks>
 internal static class TaskWaiters
 {
     /// <summary>Whether anything waits for a task that has not ended.</summary>
     public static bool IsAwaited(Task task) => Of(task).Length > 0;
 
-    /// <summary>
-    /// Whether the workflow itself waits for a task, also through its helper methods and <c>Task.WhenAll</c>. A waiter of
-    /// an unknown kind counts as the workflow.
-    /// </summary>
-    public static bool LeadsTo(Task task, Task workflow) =>
-        Array.Exists(Of(task), waiter =>
-            TaskOf(waiter) is not { } next || next == workflow || (!next.IsCompleted && LeadsTo(next, workflow))
-        );
+    /// <summary>Whether anything waits for a task that has not ended, or once did. A race that it has lost leaves an empty list.</summary>
+    public static bool WasEverAwaited(Task task) => ContinuationOf(task) is not null;
+
+    /// <summary>Whether any code has taken the exception of a faulted task: an await, <c>Task.WhenAll</c>, or a look at it.</summary>
+    public static bool WasObserved(Task faulted)
+    {
+        const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
+        object? details = typeof(Task).GetField("m_contingentProperties", Private)!.GetValue(faulted);
+        object? holder = Type.GetType("System.Threading.Tasks.Task+ContingentProperties")!
+            .GetField("m_exceptionsHolder", Private)!
+            .GetValue(details);
+        return (bool)
+            Type.GetType("System.Threading.Tasks.TaskExceptionHolder")!
+                .GetField("m_isHandled", Private)!
+                .GetValue(holder)!;
+    }
+
+    /// <summary>Follows the waiters of a task through helper methods and <c>Task.WhenAll</c>. One of an unknown kind counts as the workflow.</summary>
+    public static Receiver ReceiverOf(Task task, Task workflow)
+    {
+        Receiver best = IsMethodWithoutResult(task) ? Receiver.Background : Receiver.None;
+        foreach (object waiter in Of(task))
+        {
+            Receiver one =
+                TaskOf(waiter) is not { } next || next == workflow ? Receiver.Workflow
+                : next.IsCompleted ? Receiver.None
+                : ReceiverOf(next, workflow);
+            best = one > best ? one : best;
+        }
+
+        return best;
+    }
+
+    /// <summary>Adds each <c>Task.WhenAny</c> that waits for a task, also through helper methods.</summary>
+    public static void AddRaces(Task task, HashSet<Task> seen, List<Task> races)
+    {
+        foreach (Task waiter in Of(task).Select(TaskOf).OfType<Task>().Where(one => !one.IsCompleted && seen.Add(one)))
+        {
+            if (IsRace(waiter))
+            {
+                races.Add(waiter);
+            }
+
+            AddRaces(waiter, seen, races);
+        }
+    }
+
+    /// <summary>Lets the await of a <c>Task.WhenAny</c> throw.</summary>
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "TrySetException")]
+    public static extern bool TryFail(Task race, object exception);
 
     /// <summary>Adds each task that takes part in a <c>Task.WhenAny</c> and may end with this one: itself, or a <c>Task.WhenAll</c> of it.</summary>
     public static void AddRacers(Task task, List<Task> racers)
@@ -59,7 +114,12 @@ internal static class TaskWaiters
 
     /// <summary>The result of <c>Task.WhenAny</c> is a task.</summary>
     private static bool IsRace(Task task) =>
-        task.GetType().BaseType?.GenericTypeArguments is [var result] && result.IsAssignableTo(typeof(Task));
+        !task.GetType().Name.StartsWith("AsyncStateMachineBox", StringComparison.Ordinal)
+        && task.GetType().BaseType?.GenericTypeArguments is [var result]
+        && result.IsAssignableTo(typeof(Task));
+
+    private static bool IsMethodWithoutResult(Task task) =>
+        task.GetType().BaseType?.GenericTypeArguments is [{ Name: "VoidTaskResult" }];
 
     private static object[] Of(Task task) =>
         ContinuationOf(task) switch

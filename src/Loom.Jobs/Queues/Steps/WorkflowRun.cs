@@ -196,7 +196,12 @@ internal sealed class WorkflowRun
 
             await replay.AdvanceAsync(journal.FirstWriting).ConfigureAwait(false);
             ThrowIfFaulty();
-            if (replay.Thrown is not null || (replay.IsFinished && replay.Open.Unfinished == 0))
+
+            // Behind the cancel, a helper method may still be cleaning up when the workflow has thrown.
+            if (
+                (replay.Thrown is not null && replay.CancelledAt is null)
+                || (replay.IsFinished && replay.Open.Unfinished == 0)
+            )
             {
                 return State.Concluding;
             }
@@ -222,7 +227,11 @@ internal sealed class WorkflowRun
             return EndWith(RunEnd.Undone(isUndone: false));
         }
 
-        if (Record.Termination == JobTermination.WithUndo || replay.Thrown is not null || replay.Open.Count == 0)
+        // A workflow that has thrown may have left helper methods behind, whose catch and finally must run too.
+        bool isAwaiting = replay.Thrown is null
+            ? replay.Open.Count > 0
+            : replay.Open.All.Any(call => TaskWaiters.IsAwaited(call.Task));
+        if (Record.Termination == JobTermination.WithUndo || !isAwaiting)
         {
             return Record.Termination == JobTermination.None ? State.Concluding : State.Undoing;
         }
@@ -238,7 +247,8 @@ internal sealed class WorkflowRun
 
     private async Task<State> ConcludeAsync()
     {
-        Exception? thrown = replay.Thrown ?? (IsStopping ? null : IgnoredFailure());
+        Exception? thrown = replay.CancelledAt is { } at ? replay.Failures.FirstOfCleanUp(at) : null;
+        thrown ??= replay.Thrown ?? (IsStopping ? null : IgnoredFailure());
         JobFailedException? failure = StepFailures.FailureIn(thrown);
         StepRecord? failed = failure is null ? null : replay.Failures.EntryOf(failure, replay.Delivered);
         bool isCleanUp = replay.CancelledAt is { } cancel && failed?.After.CompareTo(cancel) >= 0;

@@ -13,6 +13,9 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
     [ThreadStatic]
     private static WorkflowScheduler? running;
 
+    // It flows with the async method in which the cancel was thrown, and into those that it calls.
+    private static readonly AsyncLocal<WorkflowScheduler?> CancelSeenIn = new();
+
     private readonly Queue<(SendOrPostCallback Callback, object? State)> posted = [];
 
     // .NET tells in no other way that code has awaited a failed task, or has met a bug inside of a try.
@@ -21,6 +24,9 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
 
     /// <summary>Whether the caller is the workflow's code, in a turn of this scheduler.</summary>
     public bool IsCurrent => running == this;
+
+    /// <summary>Whether the calling branch of the workflow has met the cancel, and so is cleaning up.</summary>
+    public bool HasCallerSeenCancel => CancelSeenIn.Value == this;
 
     /// <summary>Starts the workflow, and returns when it has ended or awaits.</summary>
     public void Start(Action start)
@@ -61,12 +67,12 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
             return;
         }
 
-        bool isAwaited = TaskWaiters.IsAwaited(method);
+        bool wasAwaited = TaskWaiters.WasEverAwaited(method);
         failures.WatchRacesOf(method);
         callback(state);
-        if (method.IsFaulted && !isAwaited)
+        if (method.IsFaulted)
         {
-            failures.AddUnawaited(method.Exception.InnerException!);
+            failures.AddMethod(method, wasAwaited);
         }
     }
 
@@ -84,7 +90,11 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
 
     private void NoteThrown(Exception exception)
     {
-        failures.NoteThrown(exception);
+        failures.NoteThrown();
+        if (exception is JobCanceledException)
+        {
+            CancelSeenIn.Value = this;
+        }
 
         // No code throws these on purpose. A catch block for all exceptions would otherwise refund an order for a bug.
         if (exception is NullReferenceException or IndexOutOfRangeException or InvalidCastException)

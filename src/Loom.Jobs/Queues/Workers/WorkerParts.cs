@@ -17,6 +17,9 @@ internal sealed record WorkerParts(
 
     public long Id => Lease.WorkerId;
 
+    /// <inheritdoc cref="Journal.IsShortOfSpace"/>
+    public bool IsShortOfSpace { get; set; }
+
     public ReplayCache Replays { get; } = new();
 
     public SharedEntries Shared { get; } = new(JobReads.RunnerOf(Store, null));
