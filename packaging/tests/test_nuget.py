@@ -50,7 +50,9 @@ class Packages(Case):
         )
 
     def test_each_package_has_its_own_readme_an_icon_tags_and_symbols(self):
-        self.assertEqual(len(list(self.feed.glob("*.nupkg"))), len(list(REPOSITORY.glob("src/*/*.csproj"))))
+        # The analyzer ships inside Loom.Jobs.
+        projects = [one for one in REPOSITORY.glob("src/*/*.csproj") if one.stem != "Loom.Jobs.Analyzers"]
+        self.assertEqual(len(list(self.feed.glob("*.nupkg"))), len(projects))
         tags = set()
         for name in [*LIBRARIES, "loom"]:
             files, about = opened(self.feed, name)
@@ -103,6 +105,20 @@ class Packages(Case):
             (project / f"{name}.cs").write_text(f"{usings}\nclass Sample{number} {{ async Task Run() {{\n{body}}} }}")
         self.write_project(project, "Microsoft.NET.Sdk.Web", "Library", LIBRARIES)
         run("dotnet", "build", project, "-v", "q", env=QUICK)
+
+    def test_the_package_of_jobs_brings_its_analyzer(self):
+        project = self.folder / "workflow"
+        project.mkdir()
+        (project / "Flow.cs").write_text(
+            """using Loom.Jobs;
+
+            class Flow : IWorkflow<string>
+            {
+                public Task RunAsync(string payload, WorkflowContext job) => job.DelayAsync($"{DateTime.UtcNow}", TimeSpan.Zero);
+            }"""
+        )
+        self.write_project(project, "Microsoft.NET.Sdk", "Library", ["Loom.Jobs"])
+        self.assertIn("LOOMJOB001", run("dotnet", "build", project, "-v", "q", env=QUICK | {"RunAnalyzers": "true"}))
 
     def test_a_program_that_refers_to_the_store_alone_runs(self):
         project = self.folder / "program"
