@@ -8,7 +8,7 @@ public sealed partial class JobQueue
     // A change is tried again only when the job has changed between its read and its write.
     private const int MaxTries = 100;
 
-    /// <summary>False: the function has returned null, and nothing was written.</summary>
+    /// <summary>Stores the record that a function makes of a job. It returns false, and writes nothing, if the job is unknown or the function gives null.</summary>
     internal Task<bool> ChangeAsync(string id, Func<JobRecord, JobRecord?> change, CancellationToken token) =>
         ChangeAsync(id, job => job is null ? null : MoveOf(job, change(job.Record)), token);
 

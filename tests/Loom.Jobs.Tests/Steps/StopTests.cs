@@ -80,7 +80,10 @@ public sealed class StopTests
             }
         };
         await queue.BeginAsync(new() { Deadline = queue.Test.Time.GetUtcNow().AddDays(1) });
-        _ = cause == "cancel" && await queue.Jobs.CancelAsync(Id);
+        if (cause == "cancel")
+        {
+            await queue.Jobs.CancelAsync(Id);
+        }
 
         Assert.That((await queue.RunAsync(FromDays(2))).State, Is.EqualTo(end));
         Assert.That(
@@ -187,7 +190,11 @@ public sealed class StopTests
             first.Kill();
         }
 
-        _ = end != "failure" && await queue.Jobs.CancelAsync(Id);
+        if (end != "failure")
+        {
+            await queue.Jobs.CancelAsync(Id);
+        }
+
         queue.Start();
         await queue.RunAsync(FromMinutes(1));
 

@@ -31,7 +31,11 @@ public sealed class UndoTests
         };
         await queue.BeginAsync(new() { MaxAttempts = 2, Deadline = queue.Test.Store.Time.GetUtcNow().AddDays(1) });
 
-        _ = cause == "cancel" && await queue.Jobs.CancelAsync(Id);
+        if (cause == "cancel")
+        {
+            await queue.Jobs.CancelAsync(Id);
+        }
+
         JobInfo ended = await queue.RunAsync(FromDays(1));
 
         Assert.That((ended.State, ended.IsUndone, ended.EndsAs), Is.EqualTo((end, true, default(JobState?))));

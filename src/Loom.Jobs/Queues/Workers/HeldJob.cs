@@ -35,7 +35,8 @@ internal sealed class HeldJob : IAsyncDisposable
     public HeldJob(WorkerParts worker, WorkerLease.Registration self, StoredJob job, JobRecord waited)
     {
         (Worker, lease, epoch, stored, Record) = (worker, self.Lease, self.Epoch, job, job.Record);
-        (changedAt, Waited) = (job.ModRevision, waited);
+        changedAt = job.ModRevision;
+        Waited = waited;
         leaseLost = lease.Lost.UnsafeRegister(static held => ((HeldJob)held!).NoteLost(isGone: false), this);
         worker.View.Hold(this);
     }
