@@ -219,7 +219,7 @@ internal sealed class JobCommandTests
         CommandRun repeated = await RunAsync("signal", "shop", "o", "approve", "{}", "--signal-id", "first");
         Assert.That(repeated, Is.EqualTo(new CommandRun(0, "OK\n", "")));
         CommandRun late = await RunAsync("signal", "shop", "o", "approve", "{}");
-        Assert.That((late.Code, late.Error.Contains("has ended")), Is.EqualTo((4, true)), late.Error);
+        Assert.That((late.Code, late.Error.Contains("LOOM1096")), Is.EqualTo((4, true)), late.Error);
         Assert.That(
             (await RunAsync("show", "shop", "o")).Output,
             Does.Contain("undo\tFAILED; a retry repeats only the undo\n")
