@@ -15,8 +15,8 @@ listen-client-urls: http://127.0.0.1:2379
 #  - west1@west=http://10.0.2.1:2380
 #  - south1@south=http://10.0.3.1:2380
 
-# By default Loom keeps all history, until the state reaches its quota.
-#auto-compaction-retention: 24h
+# By default Loom keeps a day of history.
+#auto-compaction-retention: 168h
 
 # TLS, with https:// in the URLs. The group loom must be able to read these files.
 # Either name this member's folder of `loom certs init`:

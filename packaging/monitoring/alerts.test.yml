@@ -216,9 +216,9 @@ tests:
   - name: "LoomQuotaNearlyReached: a quota of 0 is no limit"
     interval: 1m
     input_series:
-      - {series: 'loom_store_size_in_use_bytes{job="loom", instance="a"}', values: 79x14 81x20}
+      - {series: 'loom_store_size_live_bytes{job="loom", instance="a"}', values: 79x14 81x20}
       - {series: 'loom_store_quota_bytes{job="loom", instance="a"}', values: 100x35}
-      - {series: 'loom_store_size_in_use_bytes{job="loom-2", instance="a"}', values: 81x35}
+      - {series: 'loom_store_size_live_bytes{job="loom-2", instance="a"}', values: 81x35}
       - {series: 'loom_store_quota_bytes{job="loom-2", instance="a"}', values: 0x35}
     alert_rule_test:
       - {alertname: LoomQuotaNearlyReached, eval_time: 14m, exp_alerts: []}
@@ -228,7 +228,7 @@ tests:
           - exp_labels: {severity: warning, job: loom}
             exp_annotations:
               summary: The state of loom uses more than 80 % of its quota.
-              description: At the quota, puts are refused. Delete keys, or change the history or the quota with loom config set.
+              description: At the quota, puts are refused. Delete keys, or raise the quota with loom config set.
 
   - name: "LoomAlarm: all members tell of the same alarm"
     interval: 1m

@@ -109,12 +109,12 @@ groups:
           description: Each write waits for flushes. Give the data directory a faster disk, or one of its own.
 
       - alert: LoomQuotaNearlyReached
-        expr: max by (job) (loom_store_size_in_use_bytes / (loom_store_quota_bytes > 0)) > 0.8
+        expr: max by (job) (loom_store_size_live_bytes / (loom_store_quota_bytes > 0)) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The state of {{ $labels.job }} uses more than 80 % of its quota.
-          description: At the quota, puts are refused. Delete keys, or change the history or the quota with loom config set.
+          description: At the quota, puts are refused. Delete keys, or raise the quota with loom config set.
 
       - alert: LoomAlarm
         expr: max by (job, kind) (loom_store_alarms) == 1

@@ -259,6 +259,37 @@ public sealed class LoomClient : ILoomStore
     }
 
     /// <inheritdoc/>
+    public async ValueTask<Revision> RevisionAtAsync(DateTimeOffset time, CancellationToken cancellationToken = default)
+    {
+        RevisionAtResponse response = await calls
+            .CallAsync(
+                CallKind.Read,
+                new RevisionAtRequest { Date = time.ToUnixTimeMilliseconds() },
+                static (server, request, options) => server.Data.RevisionAtAsync(request, options),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return calls.See(response.Revision);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<DateTimeOffset?> TimeOfAsync(
+        Revision revision,
+        CancellationToken cancellationToken = default
+    )
+    {
+        TimeOfResponse response = await calls
+            .CallAsync(
+                CallKind.Read,
+                new TimeOfRequest { Revision = revision.Number },
+                static (server, request, options) => server.Data.TimeOfAsync(request, options),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return response.HasDate ? DateTimeOffset.FromUnixTimeMilliseconds(response.Date) : null;
+    }
+
+    /// <inheritdoc/>
     public async ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default)
     {
         InfoResponse response = await calls

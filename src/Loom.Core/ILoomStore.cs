@@ -95,6 +95,29 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// <returns>The revision that the store has reached.</returns>
     ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default);
 
+    /// <summary>
+    /// Returns the revision that the store had at a time, so that you can read the past without knowing a revision. The
+    /// result has no write that was made after that time. It may lack those of the second before, and for a time more than
+    /// an hour ago those of that minute.
+    /// </summary>
+    /// <param name="time">By the clock <see cref="Time"/>. A time in the future gives the newest revision.</param>
+    /// <param name="cancellationToken">Cancels the wait for a quorum.</param>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.Compacted"/>, if the history does not reach back so far. The message says where it begins.</exception>
+    /// <example>
+    /// <code>
+    /// Revision then = await store.RevisionAtAsync(store.Time.GetUtcNow().AddHours(-1));
+    /// RangeResult old = await store.RangeAsync(new RangeQuery(KeyRange.Prefix("config/")) { Revision = then });
+    /// </code>
+    /// </example>
+    ValueTask<Revision> RevisionAtAsync(DateTimeOffset time, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Returns when a revision was made, for example the <see cref="KeyValue.ModRevision"/> of a key. The time may be late
+    /// by a second, and for a revision more than an hour old by a minute.
+    /// </summary>
+    /// <returns>The time, or null if the revision is compacted, does not exist yet, or has no known time.</returns>
+    ValueTask<DateTimeOffset?> TimeOfAsync(Revision revision, CancellationToken cancellationToken = default);
+
     /// <summary>Returns the store's revision, its datacenter, and whether it reaches a quorum. The call needs no quorum.</summary>
     /// <remarks>A replica responds at once. A client calls its server, which needs a known user.</remarks>
     ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default);

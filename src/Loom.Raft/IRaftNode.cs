@@ -81,4 +81,10 @@ internal interface IRaftNode : IAsyncDisposable
     /// serves meanwhile. It runs once, and never throws.
     /// </summary>
     Task LeaveAsync() => Task.CompletedTask;
+
+    /// <summary>
+    /// Replaces the files of the log, and completes once none of them holds an entry that was appended before the call.
+    /// That takes two checkpoints. The task never completes if this member fails or closes first.
+    /// </summary>
+    internal Task RenewLogAsync() => Task.CompletedTask;
 }

@@ -75,6 +75,10 @@ public sealed class RaftNode : IRaftNode
                     host.Start(cancellationToken);
                     return new RaftNode(host, settings.Options);
                 }
+                catch (Exception e) when (e.GetBaseException() is OutOfMemoryException)
+                {
+                    throw RaftException.CannotOpen($"This member cannot start. {OutOfMemory.Advice}", e);
+                }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
                     throw RaftException.CannotOpen(DirectoryTrouble.Describe(settings.Options.DataDirectory, e), e);
@@ -90,7 +94,7 @@ public sealed class RaftNode : IRaftNode
         {
             Options = copy,
             Seed = seed,
-            Log = (copy.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Raft"),
+            Log = copy.LoggerFactory is { } host ? new QueuedLog(host.CreateLogger("Loom.Raft")) : NullLogger.Instance,
             Channels = ChannelSettings.For(copy.HeartbeatInterval, copy.ElectionTimeout, copy.MaxProposalBytes),
             Tls = OpenTls(copy),
         };
@@ -239,6 +243,7 @@ public sealed class RaftNode : IRaftNode
         }
 
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await AwaitTargetAsync(target, cancellationToken).ConfigureAwait(false);
         Call<bool> call = host.Calls.Transfers.TryRent() ?? throw Overloaded();
         if (!host.TryPost(new TransferRequested(new TransferRequest(target, host.Deadline, call))))
         {
@@ -329,6 +334,28 @@ public sealed class RaftNode : IRaftNode
         lock (closeGate)
         {
             return leaving ??= host.LeaveAsync();
+        }
+    }
+
+    /// <inheritdoc/>
+    Task IRaftNode.RenewLogAsync() => host.RenewLogAsync();
+
+    /// <summary>
+    /// A leader takes no writes during a transfer. So a target that is far behind gets its time to catch up before the
+    /// transfer begins, and not during it.
+    /// </summary>
+    private async Task AwaitTargetAsync(MemberId target, CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(2 * options.ElectionTimeout);
+        try
+        {
+            await WaitAsync(now => now.Role != ReplicaRole.Leader || !now.MissingVoters.Contains(target), limit.Token)
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw CallErrors.Of(RaftErrorCode.BadTransferTarget, WriteOutcome.NotApplied);
         }
     }
 

@@ -26,6 +26,32 @@ public interface ILoomMaintenance
     );
 
     /// <summary>
+    /// Removes deleted and replaced values from the files of every member and observer, for example a customer's data that
+    /// must be forgotten. Delete the keys first. A delete only hides a value, and a compaction leaves its bytes on the disks.
+    /// </summary>
+    /// <remarks>
+    /// It first compacts the history up to <paramref name="revision"/>, so nothing before it can be read or reverted any
+    /// more. Each replica then rewrites its files while it keeps serving. That takes about ten seconds, and the time to copy
+    /// the data twice. A replica that is down does so when it returns. The call writes its date to the key <c>loom/erased</c>.
+    /// It does not change backups, and it cannot reach the blocks that a file system or an SSD has given up.
+    /// </remarks>
+    /// <param name="revision">The oldest revision that stays readable. By default it is the current one. If that revision
+    /// deletes keys, the first later one that does not is taken.</param>
+    /// <param name="timeout">How long to wait for the replicas that respond. The default is ten minutes.</param>
+    /// <param name="cancellationToken">Stops the waiting. An erase that has begun goes on.</param>
+    /// <returns>The state of each replica. Check <see cref="EraseReport.IsComplete"/>: a member that is down is no error.</returns>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.InvalidRequest"/> while a map has records that are not
+    /// indexed yet, because its indexes may still hold their old values.</exception>
+    Task<EraseReport> EraseAsync(
+        Revision revision = default,
+        TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default
+    );
+
+    /// <summary>Begins an erase, and returns the revision that is erased and the current revision of the store.</summary>
+    internal Task<(long Erased, long Began)> BeginEraseAsync(Revision revision, CancellationToken cancellationToken);
+
+    /// <summary>
     /// Computes a checksum of this replica's keys and their history, to compare with that of another member or with
     /// etcd's HashKV. It reads all data, so a replica computes one at a time and further calls wait.
     /// </summary>

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Globalization;
+using System.Text;
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Commands;
@@ -10,6 +12,8 @@ namespace Loom.Administration;
 /// <summary>The maintenance calls of one caller.</summary>
 internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
 {
+    private static readonly TimeSpan EraseTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan ErasePause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TrimPause = TimeSpan.FromMilliseconds(20);
 
     public async Task<Revision> CompactAsync(
@@ -27,6 +31,53 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
         }
 
         return new Revision(response.Outcome.Revision);
+    }
+
+    public async Task<EraseReport> EraseAsync(
+        Revision revision = default,
+        TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        long start = Stopwatch.GetTimestamp();
+        (long erased, long began) = await BeginEraseAsync(revision, cancellationToken).ConfigureAwait(false);
+        while (true)
+        {
+            EraseReport report = await EraseProgress
+                .GatherAsync(access.Replica, erased, began, cancellationToken)
+                .ConfigureAwait(false);
+            bool isOver =
+                timeout != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(start) >= (timeout ?? EraseTimeout);
+            if (isOver || !report.IsUnderWay)
+            {
+                return report;
+            }
+
+            await Task.Delay(ErasePause, cancellationToken).ConfigureAwait(false);
+            access.ThrowIfClosed();
+        }
+    }
+
+    public async Task<(long Erased, long Began)> BeginEraseAsync(Revision revision, CancellationToken cancellationToken)
+    {
+        await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
+
+        // The newest revision may be the delete itself, which a compaction would keep. So the erase needs a later one.
+        string date = access.Replica.Time.GetUtcNow().ToString("O", CultureInfo.InvariantCulture);
+        PutCommand mark = new(
+            new PutOperation(Encoding.ASCII.GetBytes(EraseTarget.DateKey), Encoding.ASCII.GetBytes(date))
+        );
+        ProposalResult marked = await access.ProposeAsync(mark, cancellationToken).ConfigureAwait(false);
+        long began = marked.Outcome.Revision;
+        long erased = await Task.Run(
+                () => EraseTarget.Of(access.Replica.Machine.ServingKeys, revision.Number, began),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        _ = await access
+            .ProposeAsync(new CompactCommand(erased) { Erases = true }, cancellationToken)
+            .ConfigureAwait(false);
+        return (erased, began);
     }
 
     public async Task<HashResult> ComputeHashAsync(

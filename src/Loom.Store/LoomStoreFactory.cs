@@ -3,6 +3,7 @@ using Loom.Platform;
 using Loom.Platform.Tls;
 using Loom.Raft;
 using Loom.Raft.Platform;
+using Loom.Raft.Rpc;
 using Loom.Store.Apply;
 using Loom.Store.Audit;
 using Loom.Store.Backups;
@@ -65,6 +66,7 @@ internal static class LoomStoreFactory
         raft.BeforeNewHistory = histories is null ? null : histories.BeforeNewHistoryAsync;
         raft.LacksData = () => machine.Records is IStoredRecords { Repair.LacksCopies: true };
         raft.ParseLeaseScope = static prefixes => new LeasedKeys(prefixes);
+        raft.ErasedRevision = () => machine.Directory.ErasedRevision;
         raft.KeptCopy = () => histories?.Kept?.Path;
         EventKeeper? events = null;
         try
@@ -102,6 +104,8 @@ internal static class LoomStoreFactory
             machine.Audit?.DateBy(replica.Time);
             new DashboardRpcHandlers(replica).Register(node.Rpc);
             replica.Inspector = new MemberInspector(node, replica, metrics);
+            EraseProgress.Serve(replica, () => copy.BackupSchedule.Length > 0 ? BackupSettings.StorageOf(copy) : null);
+            LostWritesNotice.Serve(node.Rpc, replica.RaiseLostWritesAsync);
             replica.Backups = ScheduledBackups.Start(replica);
             return replica;
         }
@@ -341,7 +345,10 @@ internal static class LoomStoreFactory
                 log.LogCritical(
                     StoreEvents.RecordStoreFailed,
                     error,
-                    "The record store has failed; this member serves nothing more. Mend the disk and restart it: it goes on from its last checkpoint and the log."
+                    "The record store has failed; this member serves nothing more. {Advice}",
+                    error.GetBaseException() is OutOfMemoryException
+                        ? Raft.Model.OutOfMemory.Advice
+                        : "Mend the disk and restart it: it goes on from its last checkpoint and the log."
                 ),
             log
         );

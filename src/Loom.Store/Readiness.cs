@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Model;
 
 namespace Loom;
@@ -8,7 +9,7 @@ namespace Loom;
 /// Each function returns the reason against it, or null.
 /// </summary>
 /// <remarks>
-/// Nothing here asks another member. The two probes also pass a read barrier, because only that shows a replica to be
+/// Ready means that a write would succeed (N7). Nothing here asks another member. The two probes also pass a read barrier, because only that shows a replica to be
 /// current. The hello does not: each client sends one often, and its calls show a slow server.
 /// </remarks>
 internal static class Readiness
@@ -45,7 +46,7 @@ internal static class Readiness
 
         if (raft.IsCutOff)
         {
-            return raft.Problem ?? NoLeader;
+            return WhyAlone(raft);
         }
 
         if (ReadRefusal(store) is { } unread)
@@ -53,7 +54,7 @@ internal static class Readiness
             return raft.Problem ?? unread;
         }
 
-        return raft.LogPause ?? raft.ApplyPause ?? (store.IsImporting() ? NodeErrors.ImportRuns : null);
+        return raft.LogPause ?? raft.ApplyPause ?? raft.Stall ?? (store.IsImporting() ? NodeErrors.ImportRuns : null);
     }
 
     /// <summary>
@@ -66,9 +67,13 @@ internal static class Readiness
             { Failure: { } failure } => $"This member failed: {failure}",
             { Role: ReplicaRole.Forming or ReplicaRole.Stopped or ReplicaRole.Failed } => raft.Problem
                 ?? $"This member is {ReplicaRoleText.Of(raft.Role)}.",
-            { NoQuorum: true } => raft.Problem ?? NoLeader,
+            { NoQuorum: true } => WhyAlone(raft),
             _ => null,
         };
+
+    /// <summary>A member whose disk hangs cannot vote. So that disk may be the reason why there is no leader.</summary>
+    private static string WhyAlone(RaftNodeStatus raft) =>
+        raft.Problem ?? (raft is { Wait.Cause: StallCause.Disk, Stall: { } disk } ? $"{NoLeader} {disk}" : NoLeader);
 
     /// <summary>Why a local read fails. A member that waits for a state, or has a wrong one, may know its leader well.</summary>
     public static string? ReadRefusal(ILoomReplica store)

@@ -21,6 +21,21 @@ internal static class ReplicaCalls
 
     public static LoomImport Import(this ILoomReplica store) => ((LoomStore)store).Import;
 
+    /// <inheritdoc cref="EraseProgress.GatherAsync"/>
+    public static Task<EraseReport> GatherEraseAsync(
+        this ILoomReplica replica,
+        long erased,
+        long began,
+        CancellationToken token
+    ) => EraseProgress.GatherAsync(((LoomStore)replica).Replica, erased, began, token);
+
+    /// <summary>The names of the users without the role root that may write to all of a range.</summary>
+    public static string[] WritersOf(this ILoomReplica store, KeyRange range)
+    {
+        Store.State.AuthState auth = ((LoomStore)store).Replica.Machine.Current.Auth.State;
+        return [.. from user in auth.Users where !user.IsRoot && user.RangesIn(auth).MayWrite(range) select user.Name];
+    }
+
     /// <summary>An import runs on the replica of an open store.</summary>
     public static bool IsImporting(this ILoomReplica store) =>
         store is LoomStore own && own.Replica.Machine.Current.Import is not null;

@@ -19,9 +19,9 @@ internal sealed class PingTimeoutTests
     public void The_client_waits_longer_from_its_second_timeout_on()
     {
         PingTimeout pings = new();
-        pings.Expired(PingTimeout.Shortest);
+        pings.NoteFalseAlarm(PingTimeout.Shortest);
         Assert.That(pings.For(TimeSpan.Zero), Is.EqualTo(PingTimeout.Shortest));
-        pings.Expired(PingTimeout.Shortest);
+        pings.NoteFalseAlarm(PingTimeout.Shortest);
         Assert.That(pings.For(TimeSpan.Zero).TotalMilliseconds, Is.EqualTo(500));
     }
 }

@@ -32,7 +32,7 @@ public sealed class ArchitectureTests
         (
             "System.Runtime.CompilerServices.AsyncValueTaskMethodBuilder",
             "nothing below the facade awaits (T2)",
-            [Facade]
+            [Facade, Rpc]
         ),
         ("System.Threading.Thread", "threads belong to host and transport (T3)", [Host, Transport, Rpc]),
         (

@@ -107,6 +107,11 @@ internal sealed class Simulation
             DemandWhole();
         }
 
+        if (seed >= Swarm.FirstWithSlowDisks && seed / 10 % 4 == 0)
+        {
+            new SlowDisks(cluster, new SimRandom(seed).Split("slow disks")).Demand(Present());
+        }
+
         cluster.Observers.Demand("everybody");
         Demand(Present(), "everybody");
         Settlement settlement = new(cluster);

@@ -92,6 +92,12 @@ public class ForwardingStore(ILoomReplica inner) : ILoomReplica
     public ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
         Before(nameof(ReadBarrierAsync)).ReadBarrierAsync(cancellationToken);
 
+    public ValueTask<Revision> RevisionAtAsync(DateTimeOffset time, CancellationToken cancellationToken = default) =>
+        Before(nameof(RevisionAtAsync)).RevisionAtAsync(time, cancellationToken);
+
+    public ValueTask<DateTimeOffset?> TimeOfAsync(Revision revision, CancellationToken cancellationToken = default) =>
+        Before(nameof(TimeOfAsync)).TimeOfAsync(revision, cancellationToken);
+
     public ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default) =>
         Before(nameof(GetInfoAsync)).GetInfoAsync(cancellationToken);
 

@@ -59,6 +59,15 @@ internal sealed class MemberProcess : WatchedProcess
     /// <summary>The token of root's last login here; null: there is none.</summary>
     public string? RootToken { get; set; }
 
+    /// <summary>If it is set, the member is started below this disk.</summary>
+    public SickDisk? Disk { get; set; }
+
+    /// <summary>The program of a <see cref="Disk"/> passes no signal on, so signals go to its child.</summary>
+    protected override int SignalledId =>
+        Disk is not null && int.TryParse(File.ReadAllText($"/proc/{Id}/task/{Id}/children").Trim(), out int child)
+            ? child
+            : Id;
+
     public override void Dispose()
     {
         Channel.Dispose();

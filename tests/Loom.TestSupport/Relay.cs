@@ -15,6 +15,8 @@ internal sealed class Relay : IDisposable
     private volatile bool isFrozen;
     private volatile byte[]? blocked;
     private volatile byte[]? unanswered;
+    private volatile byte[]? narrow;
+    private volatile int rate = int.MaxValue;
     private volatile TcpClient? muted;
     private volatile int delayMilliseconds;
 
@@ -69,6 +71,15 @@ internal sealed class Relay : IDisposable
         blocked = ids;
     }
 
+    /// <summary>
+    /// Acts like a way with a wrong MTU for the connections of this member, or of none for 0. A connection carries nothing
+    /// more to the node once it has tried to send over 1,300 bytes at once.
+    /// </summary>
+    public void DropLargePacketsOf(ulong member) => narrow = member == 0 ? null : BitConverter.GetBytes(member);
+
+    /// <summary>Limits each connection to so many bytes a second, in both directions.</summary>
+    public void Throttle(int bytesPerSecond) => rate = bytesPerSecond;
+
     public void Unblock() => blocked = null;
 
     public void Dispose()
@@ -118,6 +129,15 @@ internal sealed class Relay : IDisposable
                     return;
                 }
 
+                if (count > 1300 && narrow is { } member && greeting.ToArray().AsSpan().IndexOf(member) >= 0)
+                {
+                    // TCP would repeat the packet until it passes, so the bytes behind it wait too.
+                    while (narrow is not null)
+                    {
+                        await Task.Delay(50, ended.Token);
+                    }
+                }
+
                 if (unanswered is { } part && buffer.AsSpan(0, count).IndexOf(part) >= 0)
                 {
                     (unanswered, muted) = (null, from);
@@ -126,6 +146,7 @@ internal sealed class Relay : IDisposable
                 await Task.Delay(delayMilliseconds, ended.Token);
             }
 
+            await Task.Delay((int)(count * 1000L / rate), ended.Token);
             if (!isFrozen && to != muted)
             {
                 await to.GetStream().WriteAsync(buffer.AsMemory(0, count), ended.Token);

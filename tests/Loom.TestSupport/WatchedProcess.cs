@@ -33,6 +33,9 @@ internal class WatchedProcess : IDisposable
     /// <summary>Standard error since its last start.</summary>
     public string Error => string.Concat(errors);
 
+    /// <summary>The process that gets signals.</summary>
+    protected virtual int SignalledId => Id;
+
     private Process Current => process ?? throw new InvalidOperationException("The process was not started.");
 
     public string Tail(int count = 60) => string.Join('\n', Lines.TakeLast(count));
@@ -117,7 +120,15 @@ internal class WatchedProcess : IDisposable
         ShouldRun = false;
         if (IsRunning)
         {
-            Current.Kill();
+            // A wrapper ends when its child has ended, so the child's files and ports are free afterwards.
+            if (SignalledId is var id && id != Id)
+            {
+                _ = SendSignal(id, 9);
+            }
+            else
+            {
+                Current.Kill();
+            }
 
             // Without a timeout this would also wait for the end of the output, which a child may have inherited.
             Current.WaitForExit(Wait.Timeout);
@@ -136,7 +147,7 @@ internal class WatchedProcess : IDisposable
 
     private void Signal(int signal)
     {
-        if (IsRunning && SendSignal(Id, signal) != 0)
+        if (IsRunning && SendSignal(SignalledId, signal) != 0)
         {
             throw new InvalidOperationException($"kill({Id}, {signal}) failed");
         }

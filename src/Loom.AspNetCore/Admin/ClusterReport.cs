@@ -29,6 +29,9 @@ internal sealed record ClusterReport
     /// <summary>The search for maps has stopped at its limit, so <see cref="Indexes"/> may lack some.</summary>
     public bool HasUnseenMaps { get; set; }
 
+    /// <summary>Where most of the data lies. It is null unless the data is near its quota.</summary>
+    public Records.PrefixReport? LargestPrefix { get; set; }
+
     /// <summary>The first queues by name, on the replica of the asked member.</summary>
     public IReadOnlyList<QueueReport> Queues { get; set; } = [];
 

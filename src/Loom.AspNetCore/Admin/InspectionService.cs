@@ -51,6 +51,38 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
         };
     }
 
+    public override async Task<EraseTarget> Erase(EraseRequest request, ServerCallContext context)
+    {
+        ILoomReplica store = await callers.RequireRootAsync(context);
+        (long erased, long began) = await store.Maintenance.BeginEraseAsync(
+            new Revision(request.Revision),
+            context.CancellationToken
+        );
+        return new EraseTarget { Revision = erased, Began = began };
+    }
+
+    public override async Task<EraseProgressResponse> GetEraseProgress(EraseTarget request, ServerCallContext context)
+    {
+        ILoomReplica store = await callers.RequireRootAsync(context);
+        EraseReport report = await store.GatherEraseAsync(request.Revision, request.Began, context.CancellationToken);
+        return new EraseProgressResponse
+        {
+            Replicas =
+            {
+                from replica in report.Replicas
+                select new ReplicaProgress
+                {
+                    Name = replica.Name,
+                    IsObserver = replica.IsObserver,
+                    IsErased = replica.IsErased,
+                    Problem = replica.Problem ?? "",
+                },
+            },
+            OtherCopies = { report.OtherCopies },
+            IsUnderWay = report.IsUnderWay,
+        };
+    }
+
     /// <summary>The caller has checked that root asks.</summary>
     internal static async Task<ClusterReport> GatherAsync(ILoomReplica store, TimeSpan wait, CancellationToken stop)
     {
@@ -72,6 +104,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
             Queues = await QueueSurvey.OfAllAsync(store, stop),
             Subscriptions = store.Subscriptions(),
+            LargestPrefix = await PrefixSurvey.IfNearQuotaAsync(store, stop),
             Members = [.. responses.Select(own => Describe(own, status.Raft))],
         };
     }

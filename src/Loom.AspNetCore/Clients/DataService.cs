@@ -79,6 +79,20 @@ internal sealed class DataService(
         };
     }
 
+    public override async Task<RevisionAtResponse> RevisionAt(RevisionAtRequest request, ServerCallContext context)
+    {
+        long date = Math.Clamp(request.Date, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
+        Revision revision = await callers
+            .For(context)
+            .RevisionAtAsync(DateTimeOffset.FromUnixTimeMilliseconds(date), context.CancellationToken);
+        return new RevisionAtResponse { Revision = revision.Number };
+    }
+
+    public override async Task<TimeOfResponse> TimeOf(TimeOfRequest request, ServerCallContext context) =>
+        await callers.For(context).TimeOfAsync(new Revision(request.Revision), context.CancellationToken) is { } time
+            ? new TimeOfResponse { Date = time.ToUnixTimeMilliseconds() }
+            : new TimeOfResponse();
+
     public override Task<ReadResponse> Read(ReadRequest request, ServerCallContext context) =>
         operations.ReadAsync(callers.For(context), request, context);
 

@@ -24,6 +24,8 @@ internal sealed class MemberStats(MemberResponse response, long dueIndex)
         "observers",
         "copy",
         "failure",
+        "stall",
+        "has_lost_values",
         "space_refusal",
         "warnings",
         "autopilot",
@@ -40,7 +42,9 @@ internal sealed class MemberStats(MemberResponse response, long dueIndex)
 
     public bool IsBehind => Report is { Copy.EstimatedBytes: > 0 } || Report?.AppliedIndex < dueIndex;
 
-    public bool IsInTrouble => (Report?.Failure ?? Report?.Activity?.Pause ?? Report?.SpaceRefusal) is not null;
+    public bool IsInTrouble =>
+        (Report?.Failure ?? Report?.Activity?.Pause ?? Report?.SpaceRefusal) is not null
+        || Report is { HasLostValues: true } or { Stall: not null, HasLeader: true };
 
     public bool Hears(MemberId other) => Peers.Any(peer => peer.Id == other.Value);
 

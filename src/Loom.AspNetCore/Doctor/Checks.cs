@@ -19,7 +19,7 @@ internal static class Checks
         "endpoints-differ",
         "The endpoints belong to different clusters",
         "Clients with this list of endpoints write to several clusters, and each sees only a part of the data.",
-        "Correct the list of endpoints. If a member formed a cluster of its own by mistake, stop it and add it with: loom member add."
+        "Correct the list of endpoints. After a restore or a recovery, the cluster with the far higher revision in loom status is the new one: stop the members of the old one, and keep their directories. If a member formed a cluster of its own by mistake, stop it and add it with: loom member add."
     );
 
     public static readonly Check NotReady = Add(
@@ -92,6 +92,34 @@ internal static class Checks
         "Mend the cause that the member names, and restart it. To check its files first, stop it and run: loom verify DIR."
     );
 
+    public static readonly Check WritesStalled = Add(
+        "writes-stalled",
+        "Writes through a member do not complete",
+        "The member runs, but its disk, its link to the leader or the quorum holds its writes up. It reports itself as not ready, so Loom.Client, observers and load balancers move to other members.",
+        "Do what the member says. When its disk, its link or the quorum is back, it becomes ready by itself."
+    );
+
+    public static readonly Check WritesLost = Add(
+        "writes-lost",
+        "The cluster has lost acknowledged writes",
+        "Members were started from older copies of their disks, and made a quorum without the member that has the newer writes. That member has noticed it, and has ended. Its data directory may be the last copy.",
+        "Do not empty that directory. Make a copy that does not replace this cluster: loom recover DIR --data-dir COPY --bump-revision 0 --lost THE,OTHER,MEMBERS --initial-cluster NAME=http://127.0.0.1:FREEPORT. Serve the copy as that command says, and write back the keys that you need. Then start the member with a new, empty directory, and run: loom alarm disarm LOSTWRITES."
+    );
+
+    public static readonly Check WritesFlood = Add(
+        "writes-flood",
+        "One application sends most of the writes",
+        "One user and prefix sends most of the writes through a member: 100 a second or more, or 1,000 without users. All applications share one log, so the others may wait for it.",
+        "If the load is not meant, slow that application down. To stop a user at once, take its role away with loom user revoke."
+    );
+
+    public static readonly Check ErasePending = Add(
+        "erase-pending",
+        "A member has not finished an erase",
+        "The member is rewriting its files after loom erase. Until then they hold the erased values.",
+        "Wait. If the finding stays, free space on the member's disk, and end backups that are being read from it."
+    );
+
     public static readonly Check DataDiffers = Add(
         "data-differs",
         "The data of the members differs",
@@ -144,8 +172,8 @@ internal static class Checks
     public static readonly Check ClockPaused = Add(
         "clock-paused",
         "A clock stood still",
-        "Within the last hour, a machine was paused together with its clock for a second or more. Just after the pause, its reads by a read lease or of bounded age may have been stale. No write was lost. For an observer, and without read leases, this is a note.",
-        "Stop a member before you pause its virtual machine, or take a snapshot of it. The finding ends after an hour, or when that process restarts."
+        "Within the last hour, a machine was paused together with its clock, for longer than the margin of a read lease. Just after the pause, its reads by a read lease or of bounded age may have been stale. No write was lost. For an observer, and without read leases, this is a note.",
+        "Stop a member before you pause its virtual machine, or take a snapshot of it. If short pauses cannot be avoided, set read-lease-floor to five times their length. The finding ends after an hour, or when that process restarts."
     );
 
     public static readonly Check ReadLeasesWouldHelp = Add(
@@ -215,7 +243,7 @@ internal static class Checks
         "history-lost",
         "An old value is lost",
         "The key has been written or deleted since. Only reads and watches of the old revision fail.",
-        "Drop the old revisions: loom compact --all."
+        "Drop the old revisions: loom compact --all. No earlier mistake can be reverted afterwards."
     );
 
     public static readonly Check DiskUnreadable = Add(
@@ -246,6 +274,13 @@ internal static class Checks
         "Mend the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
     );
 
+    public static readonly Check NoBackups = Add(
+        "no-backups",
+        "The cluster has no backups",
+        "No member takes backups on a schedule, and none has given one in the last week. Replication copies a mistake to every member, and the history only reaches back a day. It is a note for a cluster of one member.",
+        "Start the members with --backup-schedule and --backup-url or --backup-dir (LoomOptions.BackupSchedule). To save the state now, run: loom backup save FILE."
+    );
+
     public static readonly Check BackupEmpty = Add(
         "backup-empty",
         "The newest backup holds no key",
@@ -271,14 +306,14 @@ internal static class Checks
         "quota-reached",
         "The quota is reached",
         "The alarm NOSPACE is active, or the data has the size of the quota. Puts are refused.",
-        "Delete keys and run: loom compact --all. Or raise the quota: loom config set quota SIZE. An alarm that a call raised needs: loom alarm disarm."
+        "Delete keys, or raise the quota: loom config set quota SIZE. An alarm that a call raised needs: loom alarm disarm."
     );
 
     public static readonly Check QuotaNear = Add(
         "quota-near",
         "The quota is nearly reached",
-        "Keys, values and history take 80 percent of the quota or more.",
-        "Keep less history: loom config set history 1h. Or raise the quota: loom config set quota SIZE."
+        "Keys and their present values take 80 percent of the quota or more. So little history is kept.",
+        "Raise the quota: loom config set quota SIZE. Or delete keys that you do not need."
     );
 
     public static readonly Check LeasesNearLimit = Add(

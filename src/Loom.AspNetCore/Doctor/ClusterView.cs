@@ -38,7 +38,11 @@ internal sealed class ClusterView
             []
         );
         IsMinority = !FurtherLosses.CanCommit(Configuration, Ids(Down));
+        LargestPrefix = facts.LargestPrefix;
     }
+
+    /// <inheritdoc cref="ClusterReport.LargestPrefix"/>
+    public Records.PrefixReport? LargestPrefix { get; }
 
     /// <summary>Those that were heard are no quorum. So the members in <see cref="Down"/> may be working without them.</summary>
     public bool IsMinority { get; }

@@ -11,6 +11,7 @@ internal static class MemberRules
     public static IEnumerable<Finding> Of(ClusterView cluster) =>
         [
             .. Leader(cluster),
+            .. LostWrites(cluster),
             .. Absent(cluster),
             .. Newer(cluster),
             .. cluster.Examined.SelectMany(one => Own(one, cluster)),
@@ -49,10 +50,28 @@ internal static class MemberRules
         }
     }
 
+    private static IEnumerable<Finding> LostWrites(ClusterView cluster) =>
+        from id in HoldersOfLostWrites(cluster)
+        let name = cluster.Members.FirstOrDefault(member => member.Id == id)?.Name ?? id
+        select Checks.WritesLost.Critical(
+            $"The data directory of {name} holds acknowledged writes that the cluster lacks.",
+            name
+        );
+
+    private static IEnumerable<string> HoldersOfLostWrites(ClusterView cluster) =>
+        cluster
+            .Examined.SelectMany(one => one.Facts.Alarms)
+            .Where(alarm => alarm.Kind == "LOSTWRITES")
+            .Select(alarm => new MemberId(alarm.MemberId).ToString())
+            .Distinct();
+
     private static IEnumerable<Finding> Absent(ClusterView cluster)
     {
         bool isNextFatal = FurtherLosses.OfVoters(cluster.Configuration, ClusterView.Ids(cluster.Down), []) == 0;
-        foreach (ExaminedMember member in cluster.Members.Where(member => member.Facts is null))
+
+        // The advice for a member that is down would remove the last copy of lost writes.
+        IEnumerable<ExaminedMember> absent = cluster.Members.Where(member => member.Facts is null);
+        foreach (ExaminedMember member in absent.ExceptBy(HoldersOfLostWrites(cluster), member => member.Id))
         {
             if (!cluster.Down.Contains(member))
             {
@@ -118,6 +137,29 @@ internal static class MemberRules
             yield return Checks.MemberCutOff.CriticalIf(
                 ClusterView.IsVoter(one.Member),
                 $"{one.Name} hears no leader with a quorum, and {working.Name} does.",
+                one.Name
+            );
+        }
+
+        if (status.Stall is { } stall && status.Activity?.Pause is null && (status.HasLeader || one.Root.IsDiskStalled))
+        {
+            yield return Checks.WritesStalled.Critical($"{one.Name} says: {stall}", one.Name);
+        }
+
+        if (one.Root.TopWriter is { Percent: > 50 } writer)
+        {
+            string user = writer.User.Length > 0 ? $"The user {writer.User}" : "A caller without a user";
+            string keys = writer.Prefix.Length > 0 ? $"under \"{writer.Prefix}\"" : "without keys";
+            yield return Checks.WritesFlood.Note(
+                $"{user} sends about {writer.WritesPerSecond} writes a second {keys} through {one.Name}. That is {writer.Percent} percent of its writes.",
+                one.Name
+            );
+        }
+
+        if (one.Root.PendingErase > 0)
+        {
+            yield return Checks.ErasePending.Note(
+                $"{one.Name} is erasing up to revision {one.Root.PendingErase}.",
                 one.Name
             );
         }

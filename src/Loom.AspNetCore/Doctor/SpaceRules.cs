@@ -40,6 +40,7 @@ internal static class SpaceRules
         cluster
             .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one), Backups(one)])
             .Append(BackupPlace(cluster))
+            .Append(NoBackups(cluster))
             .Append(Import(cluster))
             .Append(Quota(cluster))
             .Append(Leases(cluster))
@@ -94,6 +95,35 @@ internal static class SpaceRules
             : Checks.BackupsUnknown.Warning($"Only {Words.List(knowing.Select(one => one.Name))} can see the backups.");
     }
 
+    /// <summary>A member that was not examined may be the one that takes the backups.</summary>
+    private static Finding? NoBackups(ClusterView cluster)
+    {
+        bool mayHaveBackups =
+            cluster.Examined.Count < cluster.Members.Count
+            || cluster.Examined.Any(one =>
+                one.Root.GaveBackup || one.Root.LastBackup is not null || TakesBackups(one.Root)
+            );
+        long keys = cluster.Examined.Select(one => one.Facts.Keys).DefaultIfEmpty().Max();
+        string seen = $"The cluster has {Words.Count(keys, "key")}, and no member knows of a backup.";
+        return mayHaveBackups || keys == 0 ? null
+            : cluster.Members.Count > 1 ? Checks.NoBackups.Warning(seen)
+            : Checks.NoBackups.Note(seen);
+    }
+
+    private static bool TakesBackups(RootReport member) =>
+        member.Settings.GetValueOrDefault(nameof(LoomOptions.BackupSchedule), "") is not ("" or "off");
+
+    private static string Filler(ClusterView cluster)
+    {
+        if (cluster.LargestPrefix is not { } largest)
+        {
+            return "";
+        }
+
+        string users = largest.Users.Count > 0 ? $" These users may write there: {Words.List(largest.Users)}." : "";
+        return $" The largest prefix is \"{largest.Prefix}\", with {Words.Count(largest.Keys, "key")} and about {Words.Size(largest.Bytes)}.{users}";
+    }
+
     private static Finding? Import(ClusterView cluster) =>
         cluster.Examined.Any(one => one.Root.IsImporting)
             ? Checks.ImportUnfinished.Warning("The cluster serves no client until the import has finished.")
@@ -113,7 +143,8 @@ internal static class SpaceRules
     }
 
     private static Finding? Speed(Examined one) =>
-        one.Root is { Flushes: >= FewestFlushes, FlushMilliseconds: > SlowFlushMilliseconds } facts
+        one.Root is { FlushMilliseconds: > SlowFlushMilliseconds } facts
+        && facts.Flushes >= (facts.FlushMilliseconds > facts.ElectionTimeoutMilliseconds ? 2 : FewestFlushes)
             ? Checks.DiskSlow.CriticalIf(
                 facts.FlushMilliseconds > facts.ElectionTimeoutMilliseconds / 2,
                 $"On {one.Name}, half of the last {facts.Flushes} flushes took {Words.Time(facts.FlushMilliseconds)} or more.",
@@ -124,11 +155,11 @@ internal static class SpaceRules
     /// <summary>One finding for the cluster: the smallest quota counts for all.</summary>
     private static Finding? Quota(ClusterView cluster)
     {
-        Examined? fullest = cluster.Examined.Where(one => one.Facts.QuotaBytes > 0).MaxBy(one => Share(one.Facts));
-        double share = fullest is null ? 0 : Share(fullest.Facts);
+        Examined? fullest = cluster.Examined.Where(one => one.Facts.QuotaBytes > 0).MaxBy(one => Share(one));
+        double share = fullest is null ? 0 : Share(fullest);
         string seen = fullest is null
             ? ""
-            : $"The data takes {Words.Size(fullest.Facts.SizeInUseBytes)}, and the quota of {fullest.Name} is {Words.Size(fullest.Facts.QuotaBytes)}.";
+            : $"The data takes {Words.Size(LiveBytes(fullest))}, and the quota of {fullest.Name} is {Words.Size(fullest.Facts.QuotaBytes)}.{Filler(cluster)}";
         return cluster.Examined.Any(one => one.HasAlarm("NOSPACE"))
                 ? Checks.QuotaReached.Critical($"The alarm NOSPACE is active. {seen}".TrimEnd())
             : share >= 1 ? Checks.QuotaReached.Critical(seen)
@@ -162,5 +193,8 @@ internal static class SpaceRules
             )
             : null;
 
-    private static double Share(MemberReport status) => (double)status.SizeInUseBytes / status.QuotaBytes;
+    /// <summary>History does not count, because a busy store fills its quota with it, and drops it as needed.</summary>
+    private static long LiveBytes(Examined member) => member.Facts.SizeInUseBytes - member.Root.HistoryBytes;
+
+    private static double Share(Examined member) => (double)LiveBytes(member) / member.Facts.QuotaBytes;
 }

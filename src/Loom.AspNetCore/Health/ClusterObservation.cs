@@ -16,7 +16,7 @@ internal enum MemberCondition
     /// <summary>It runs, and lacks a connection that it needs.</summary>
     CutOff,
 
-    /// <summary>It has failed, or waits for disk space.</summary>
+    /// <summary>It has failed, waits for disk space, has lost values, or its writes are stuck.</summary>
     Trouble,
 
     /// <summary>No member that responds hears it. Without a quorum this says nothing about the member itself.</summary>

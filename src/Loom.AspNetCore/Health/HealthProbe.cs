@@ -112,7 +112,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
         {
             return Status?.Raft is { IsObserver: true, Problem: { } problem }
                 ? problem
-                : $"no quorum responded within {timeout.TotalSeconds} s";
+                : Refusal ?? $"this member could not confirm within {timeout.TotalSeconds} s that it is current";
         }
     }
 }

@@ -23,8 +23,8 @@ internal sealed class PingTimeout
         }
     }
 
-    /// <summary>The client leaves, and never learns whether its server was only slow. So each timeout counts as an alarm.</summary>
-    public void Expired(TimeSpan timeout)
+    /// <summary>A server that missed this timeout has turned out to be alive. So later pings get more time.</summary>
+    public void NoteFalseAlarm(TimeSpan timeout)
     {
         lock (gate)
         {

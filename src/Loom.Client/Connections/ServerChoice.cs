@@ -14,6 +14,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SuccessorTimeout = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan HomePause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LongestHomePause = TimeSpan.FromSeconds(30);
 
@@ -158,6 +159,11 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
             return;
         }
 
+        if (old is null && found is not null)
+        {
+            found = await PreferSuccessorAsync(found, news).ConfigureAwait(false);
+        }
+
         if (found is not null && (old is null || found.Health > old.Health))
         {
             homePause = old is null ? TimeSpan.Zero : HomePause;
@@ -173,6 +179,31 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 
         await Task.Delay(pause, news).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         pause = 2 * pause < LongestPause ? 2 * pause : LongestPause;
+    }
+
+    /// <summary>
+    /// H4. The first server to respond may belong to an old cluster that has not heard of its successor yet. Writes there
+    /// would be lost. So a client that starts gives its other endpoints a moment to say that they have replaced it.
+    /// </summary>
+    private async Task<ServerConnection> PreferSuccessorAsync(ServerConnection first, CancellationToken news)
+    {
+        Uri[] others = [.. settings.Endpoints.Where(url => url != first.Url)];
+        if (others.Length == 0 || first.Hello.Ancestry.IsEmpty)
+        {
+            return first;
+        }
+
+        using ServerSearch search = new(settings, first.Hello.ClusterId, null, null)
+        {
+            Ancestry = first.Hello.Ancestry,
+        };
+        if (await search.FindSuccessorAsync(others, SuccessorTimeout, news).ConfigureAwait(false) is not { } successor)
+        {
+            return first;
+        }
+
+        first.Dispose();
+        return successor;
     }
 
     private static bool IsServing(ServerConnection? server) => server?.Health >= ServerHealth.Slow;

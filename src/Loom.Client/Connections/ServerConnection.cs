@@ -22,7 +22,10 @@ internal sealed class ServerConnection : IDisposable
     // A watch waits all the time. Its pings must not become a load.
     private const int PingStreamsAfterTicks = 5;
 
-    // An idle client, and a busy one, still learn of new members and of a lost leader.
+    // Responses to reads keep a connection from being silent, while writes hang behind a stalled disk or link.
+    private const int RefreshBusyAfterTicks = 5;
+
+    // An idle client still learns of new members and of a lost leader.
     private const int RefreshAfterTicks = 50;
 
     // A ping waits behind a large request. The server gets time to receive that at 256 KiB a second.
@@ -31,6 +34,7 @@ internal sealed class ServerConnection : IDisposable
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly GrpcChannel channel;
+    private readonly SslClientAuthenticationOptions tls;
     private readonly Lock gate = new();
     private readonly CancellationTokenSource left = new();
     private Timer? timer;
@@ -55,6 +59,7 @@ internal sealed class ServerConnection : IDisposable
     public ServerConnection(Uri url, EndPoint address, SslClientAuthenticationOptions tls)
     {
         (Url, Address) = (url, address);
+        this.tls = tls;
         SocketsHttpHandler handler = new()
         {
             // A proxy of the machine must not get the traffic of a database.
@@ -247,7 +252,8 @@ internal sealed class ServerConnection : IDisposable
             silentTicks = wasHeard || (!isAwaited && ping.IsCompleted) ? 0 : silentTicks + 1;
             wasHeard = false;
             int pingAfter = Volatile.Read(ref calls) > 0 ? PingAfterTicks : PingStreamsAfterTicks;
-            if (++ticksSincePing >= RefreshAfterTicks || silentTicks >= pingAfter)
+            int refreshAfter = Volatile.Read(ref calls) > 0 ? RefreshBusyAfterTicks : RefreshAfterTicks;
+            if (++ticksSincePing >= refreshAfter || silentTicks >= pingAfter)
             {
                 Check();
             }
@@ -278,10 +284,34 @@ internal sealed class ServerConnection : IDisposable
         bool isOverdue = !ping.IsCompleted && waited * TickInterval.Ticks >= limit.Ticks;
         if (isOverdue && health > ServerHealth.Silent)
         {
-            timeout?.Expired(limit);
+            _ = Task.Run(() => CheckSuspicionAsync(limit));
         }
 
         return isOverdue;
+    }
+
+    /// <summary>
+    /// The client is about to leave, so the late ping will not tell whether the server was only slow. A new connection does.
+    /// A server that has really died must not slow the next failover.
+    /// </summary>
+    private async Task CheckSuspicionAsync(TimeSpan missed)
+    {
+        if (timeout is null)
+        {
+            return;
+        }
+
+        using CancellationTokenSource limit = new(PingTimeout.Longest);
+        using ServerConnection probe = new(Url, Address, tls);
+        try
+        {
+            await probe.GreetAsync(ByteString.Empty, limit.Token).ConfigureAwait(false);
+            timeout.NoteFalseAlarm(missed);
+        }
+        catch (RpcException)
+        {
+            // The suspicion was right.
+        }
     }
 
     private void Change(Func<ServerHealth, ServerHealth> next)

@@ -9,7 +9,7 @@ internal enum ServerHealth
     /// <summary>No byte comes, although a ping is under way. The server may be frozen.</summary>
     Silent,
 
-    /// <summary>It responds, but has no data or no leader, or is stopping. It may still serve local reads.</summary>
+    /// <summary>It responds, but has no data or no leader, its writes are stuck, or it is stopping. It may still serve local reads.</summary>
     Unready,
 
     /// <summary>It says that it is ready, but a call has run out of time there.</summary>

@@ -63,6 +63,26 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
     public Task<ServerConnection?> RunAsync(IReadOnlyList<Uri> urls, CancellationToken token) =>
         RaceAsync(urls, ResolveAsync, token);
 
+    /// <summary>Greets all addresses at once, and returns a ready server of a cluster that continues the client's, or null.</summary>
+    public async Task<ServerConnection?> FindSuccessorAsync(
+        IEnumerable<Uri> urls,
+        TimeSpan timeout,
+        CancellationToken token
+    )
+    {
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(token);
+        limit.CancelAfter(timeout);
+        foreach (
+            ServerConnection? other in await Task.WhenAll(urls.Select(url => ResolveAsync(url, limit.Token)))
+                .ConfigureAwait(false)
+        )
+        {
+            other?.Dispose();
+        }
+
+        return TakeSuccessor();
+    }
+
     private async Task<ServerConnection?> RaceAsync<T>(
         IReadOnlyList<T> candidates,
         Func<T, CancellationToken, Task<ServerConnection?>> greet,

@@ -55,4 +55,6 @@ internal static class StoreEvents
     public static readonly EventId SubscriptionBegins = new(3047, nameof(SubscriptionBegins));
     public static readonly EventId DirectoryAwaited = new(3050, nameof(DirectoryAwaited));
     public static readonly EventId OpenFailed = new(3051, nameof(OpenFailed));
+    public static readonly EventId Erased = new(3052, nameof(Erased));
+    public static readonly EventId RecordFileDeleted = new(3053, nameof(RecordFileDeleted));
 }

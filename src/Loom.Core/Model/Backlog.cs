@@ -8,7 +8,7 @@ namespace Loom.Store.Model;
 /// <remarks>
 /// A backlog is stored work that drains only by more writes: a worker must write to take an item, and again to finish
 /// it. If new work could fill the whole quota, those writes would be refused, and the store would stay full for ever.
-/// So a replica refuses new work from four fifths of the quota on, and may drop the young history of the prefix.
+/// So a replica refuses new work from four fifths of the quota on.
 /// Work that has begun may grow too, as the journal of a workflow does. That stops at nine tenths.
 /// <para>
 /// The replica knows nothing of the keys below the prefix. It reads the conditions of a transaction:

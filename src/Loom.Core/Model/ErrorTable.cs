@@ -144,13 +144,13 @@ internal static class ErrorTable
             LoomErrorCode.NoSpace,
             "no space",
             "The data has reached its quota, the alarm NOSPACE is active, or too many members are short of disk. Puts are refused. Deletes, compactions and reads still work.",
-            "See the cause with: loom status. At the quota, delete keys, then: loom compact --all; or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync). On a full disk, free space. An alarm that a call raised stays until: loom alarm disarm."
+            "See the cause with: loom status. At the quota, delete keys, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync). On a full disk, free space. An alarm that a call raised stays until: loom alarm disarm."
         ),
         new(
             LoomErrorCode.CorruptAlarm,
             "corrupt cluster",
             "The alarm CORRUPT is active: the members' data differs, and no majority agrees. Every write is refused. Reads still work.",
-            "Compare the members with: loom doctor --hashes. One at a time, delete the data directory of a wrong member and start it again. Then: loom alarm disarm."
+            "Compare the members with: loom doctor --hashes. One at a time, move the data directory of a wrong member aside, and start it again. Then: loom alarm disarm."
         ),
         new(
             LoomErrorCode.TargetExists,

@@ -12,7 +12,7 @@ public sealed class SubscriptionOptions : LeaderServiceOptions
 
     /// <summary>
     /// How long the subscription may be stopped or behind, and still continue without a new copy. Automatic compaction
-    /// keeps its history that long, unless the data fills three quarters of the quota. The default is 24 hours, and the
+    /// keeps its history that long, unless the quota or the memory needs the room. The default is 24 hours, and the
     /// maximum 30 days.
     /// </summary>
     public TimeSpan MaxLag { get; set; } = TimeSpan.FromHours(24);

@@ -99,8 +99,9 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
     /// <summary>The caller may know an earlier directory of this member, which this one has never heard of.</summary>
     private string WrongAddressee(PeerHello theirs) =>
         ((cluster.IsFormed ? cluster.Find(theirs.To) : null) ?? theirs.Current?.Find(theirs.To))?.Name == Self.Name
+        || theirs.To == InitialConfiguration.IdOf(Self.Token, Self.Name)
             ? $"{Self.Name} was started with another directory, and is {Self.Id} now"
-            : $"{Self.Name} ({Self.Id}) stands here, not {theirs.To}; check the peer URLs and the token";
+            : $"{Self.Name} ({Self.Id}) responds at this address, and the caller has dialled the member {theirs.To} there. If this repeats, check the peer URLs and the token";
 
     /// <summary>
     /// A directory that has not formed, under the name of a member of a formed cluster. Null also for the member's own,

@@ -176,6 +176,12 @@ internal sealed class ClusterFormation : IPeerGate
     public string? SecondCluster { get; private set; }
 
     /// <summary>
+    /// What shows that a restored or recovered cluster has taken the place of this member's (H4). Then this member must end.
+    /// It is null if nothing does. Any thread may read it.
+    /// </summary>
+    public string? Successor { get; private set; }
+
+    /// <summary>
     /// A formed peer says that this directory has forgotten what it promised, or belongs to no member any more. Then
     /// this directory must not take part (E1). Null: no peer says so.
     /// </summary>
@@ -378,6 +384,15 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
+    /// <summary>From now on, a member of one of these earlier clusters is told that this cluster has replaced it (H4).</summary>
+    public void Announce(IReadOnlyList<EarlierCluster> replaced)
+    {
+        lock (gate)
+        {
+            self.Replaced = replaced;
+        }
+    }
+
     /// <summary>The peer's log holds this entry, flushed, and it is committed (E1).</summary>
     public void Acknowledged(MemberId peer, long index)
     {
@@ -477,7 +492,7 @@ internal sealed class ClusterFormation : IPeerGate
             return new HelloResponse(
                 verdict,
                 reason,
-                belongs ? self.To(hello.From, hello.Channel) : PeerHello.Untold(hello.Channel)
+                belongs ? self.To(hello.From, hello.Channel) : self.ToStranger(hello)
             );
         }
     }
@@ -515,6 +530,12 @@ internal sealed class ClusterFormation : IPeerGate
             agreement.Allow(MayForm);
             changed.Set();
             return;
+        }
+        if (match.IsOfSuccessor(theirs))
+        {
+            Successor ??=
+                $"{theirs.Name} is in the cluster {theirs.ClusterId:x}, which was restored or recovered from {cluster.Id:x}";
+            changed.Set();
         }
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("N6-second-cluster-serves"))

@@ -70,6 +70,13 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         && CameFromFlagsOf(theirs);
 
     /// <summary>
+    /// The peer's cluster was restored or recovered from this member's, and has had a leader (H4). The claim must prove this
+    /// cluster's token, so a stranger who has only seen its id cannot stop a member.
+    /// </summary>
+    public bool IsOfSuccessor(PeerHello theirs) =>
+        cluster.IsFormed && theirs.Replaced.Contains(new(cluster.Id, LeaderNote.ProofOf(cluster.TokenHash)));
+
+    /// <summary>
     /// This directory got into its cluster by a list alone, and that list is one of the caller's cluster. One address in
     /// common is not enough: a machine moves to another cluster, or an operator mistypes an address there.
     /// </summary>
@@ -124,7 +131,7 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         return new Refusal(
             HelloVerdict.OriginDiffers,
             formed || theirs.ClusterId != 0
-                ? $"{difference}. The cluster of {serving} has formed, and may have newer data. For {restored} to join it, empty the directory of {restored}, and start it without --restore-from (LoomOptions.RestoreFrom). Only if that cluster is lost for good, stop {serving}, and restore all members from the same file"
+                ? $"{difference}. The cluster of {serving} has formed, and may have newer data. For {restored} to join it, start it with a new, empty directory, and without --restore-from (LoomOptions.RestoreFrom). Only if that cluster is lost for good, stop {serving}, and restore all members from the same file"
                 : $"{difference}; restore all members of one cluster from the same file, with the same options"
         );
     }

@@ -26,6 +26,27 @@ internal sealed class OwnHello(
     /// <summary>This member's cluster has a leader with a quorum, as far as this member knows.</summary>
     public bool HasLeader => !leader.IsNone;
 
+    /// <summary>The clusters whose place this member's cluster has taken.</summary>
+    public IReadOnlyList<EarlierCluster> Replaced { get; set; } = [];
+
+    /// <summary>
+    /// The response to a caller that is not of this cluster. It tells nothing, unless the caller shows the id and the token
+    /// of a cluster that this one has replaced.
+    /// </summary>
+    public PeerHello ToStranger(PeerHello theirs)
+    {
+        PeerHello untold = PeerHello.Untold(theirs.Channel);
+        EarlierCluster claimed = new(theirs.ClusterId, LeaderNote.ProofOf(theirs.TokenHash));
+        return Replaced.Contains(claimed)
+            ? untold with
+            {
+                ClusterId = cluster.Id,
+                Name = cluster.Self.Name,
+                Replaced = [claimed],
+            }
+            : untold;
+    }
+
     /// <summary>The directory counts its starts from the moment when it has formed.</summary>
     public void Formed(StartCount startsSince) => starts = startsSince;
 
@@ -66,6 +87,7 @@ internal sealed class OwnHello(
             LastIndex = lastIndex,
             ConfigurationIndex = cluster.IsFormed ? cluster.Known.ClaimOf(identity.Id) : -1,
             Leader = leader,
+            Replaced = Replaced,
             Current = cluster.IsFormed ? current : null,
         };
     }

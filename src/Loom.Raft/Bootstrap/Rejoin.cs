@@ -89,7 +89,7 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
             ? null
             : $"No quorum is left without the data of {string.Join(", ", lost.Select(m => m.Name).Order(StringComparer.Ordinal))}. "
                 + $"Bring those directories back, or stop all members and run loom recover on the directory of {newest.Name}. "
-                + "To begin without any data, empty the directories of all members";
+                + "To begin without any data, start all members with new, empty directories";
     }
 
     /// <summary>Who knows most of the members of a cluster, and is one of them.</summary>

@@ -175,6 +175,11 @@ internal sealed class CoreState(
     /// <summary>Sends a message that promises nothing: at once, unless its term is not on disk yet (L8).</summary>
     public void Send(Message message)
     {
+        if (WouldCountAsAnother(message))
+        {
+            return;
+        }
+
         if (
             message.Term > TermOnDisk
             && message.Kind != MessageKind.PreVote
@@ -192,6 +197,10 @@ internal sealed class CoreState(
     /// <summary>Sends a message that promises what was just written: after the flush (L8).</summary>
     public void SendAfterFlush(Message message)
     {
+        if (WouldCountAsAnother(message))
+        {
+            return;
+        }
 #if LOOM_MUTATIONS
         bool early = message.Kind switch
         {
@@ -221,4 +230,13 @@ internal sealed class CoreState(
             TermOnDisk = Math.Max(TermOnDisk, Log.TermAt(durable));
         }
     }
+
+    /// <summary>
+    /// This directory has the id of a voter, and may not vote (E1). A leader would count its responses for that voter, so
+    /// it sends none. The handshake keeps such a directory out too, but safety must not rest on that alone.
+    /// </summary>
+    private bool WouldCountAsAnother(in Message message) =>
+        !MayVote
+        && message.Kind is MessageKind.AppendResponse or MessageKind.HeartbeatResponse
+        && Quorum.IsVoter(Quorum.PositionOf(Self));
 }

@@ -6,7 +6,13 @@ namespace Loom.Raft.Consensus;
 /// </summary>
 internal sealed class ElectionTimer(CoreState state)
 {
+    /// <summary>A longer flush counts as this many election timeouts. So one stall does not slow the next election without bound.</summary>
+    public const int LongestFlushTimeouts = 10;
+
     private const int MostDoublings = 10;
+
+    /// <summary>So many elections in a row may fail by chance. After more, the disks of others must be slower than this one.</summary>
+    private const int QuickElections = 3;
 
     private long dueAt;
     private bool isSticky;
@@ -29,6 +35,17 @@ internal sealed class ElectionTimer(CoreState state)
 
     /// <summary>The time for a request to a quorum and its responses, with their flushes.</summary>
     private long Exchange => RoundTrip + state.FlushTime + state.Options.HeartbeatNanoseconds;
+
+    /// <summary>Waits are bounded by the election timeout, unless the disks need more. Then no election could ever end within it.</summary>
+    private long Stretch => 1L << Math.Clamp(elections - QuickElections, 0, 5);
+
+    private long LongestElection =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("E3-elections-never-stretch")
+            ? 2 * state.ElectionTimeout
+            :
+#endif
+            Math.Max(ElectionTime, 2 * state.ElectionTimeout * Stretch);
 
     private long RoundTrip =>
         QuorumRoundTrip.Of(state) is var measured and not QuorumRoundTrip.Unknown
@@ -56,7 +73,8 @@ internal sealed class ElectionTimer(CoreState state)
     public void AwaitVotes()
     {
         preVotes = 0;
-        (dueAt, isSticky) = (state.Now + Doubled(ElectionTime, elections++, 2 * state.ElectionTimeout), true);
+        long most = LongestElection;
+        (dueAt, isSticky) = (state.Now + Doubled(ElectionTime, elections++, most), true);
     }
 
     /// <summary>The member has its pre-votes, and campaigns at this time.</summary>
@@ -67,7 +85,7 @@ internal sealed class ElectionTimer(CoreState state)
         Doubled(
             successors * (RoundTrip + state.FlushTime + state.Options.HeadStartNanoseconds),
             elections,
-            state.ElectionTimeout
+            Math.Max(2 * successors * state.FlushTime, state.ElectionTimeout * Stretch)
         );
 
     /// <summary>After a failed election the members may disagree on their ranks. Then chance decides.</summary>

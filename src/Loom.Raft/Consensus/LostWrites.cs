@@ -1,3 +1,5 @@
+using Loom.Raft.Model;
+
 namespace Loom.Raft.Consensus;
 
 /// <summary>
@@ -9,8 +11,7 @@ internal static class LostWrites
     /// <param name="first">The first entry that is known to differ.</param>
     /// <param name="commit">This member's commit index.</param>
     public static RaftException From(long first, long commit) =>
-        new(
-            RaftErrorCode.Stopped,
+        new LostWritesException(
             $"The cluster lacks writes that this member holds as committed: its entry {first} differs, and entries up to {commit} are committed here. "
                 + "Other members may have been started from old copies of their directories. "
                 + "Keep this data directory: it may hold the only copy of acknowledged writes, and loom recover can read it. "

@@ -91,7 +91,7 @@ internal sealed class RaftCore
     public long FlushTime
     {
         get => state.FlushTime;
-        set => state.FlushTime = Math.Min(value, state.ElectionTimeout / 2);
+        set => state.FlushTime = Math.Min(value, ElectionTimer.LongestFlushTimeouts * state.ElectionTimeout);
     }
 
     /// <summary>The last time that this member replaced a silent leader, from its first commit on. Null: it never has.</summary>
@@ -325,6 +325,12 @@ internal sealed class RaftCore
                 throw new ArgumentException($"unknown event {@event}", nameof(@event));
         }
     }
+
+    /// <summary>
+    /// The driver has seen this term flushed. A follower then responds to heartbeats at once. Otherwise it would wait for the
+    /// first entry of the term, and on a slow disk its new leader would hear no quorum in time (L8).
+    /// </summary>
+    public void NoteTermOnDisk(long term) => state.TermOnDisk = Math.Max(state.TermOnDisk, term);
 
     private void OnWake()
     {

@@ -18,7 +18,9 @@ namespace Loom.Raft.DataDirectory;
 /// DIRECTORY/starts    how often it was started since, and by which processes (StartCounter)
 /// DIRECTORY/peers     how often the others were (PeerMemory)
 /// DIRECTORY/forgotten what it holds is out of date (ForgottenMark)
-/// DIRECTORY/second-cluster  its cluster was formed beside another one (SecondClusterMark)
+/// DIRECTORY/second-cluster  its cluster was formed beside another one (StopMark)
+/// DIRECTORY/lost-writes     it holds writes that its cluster has lost (StopMark)
+/// DIRECTORY/replaced        a restored cluster has taken the place of its own (StopMark)
 /// DIRECTORY/raft/     the log
 /// </code>
 /// One that is damaged or out of date is not used: it only holds the lock, and stands in with an identity that is not
@@ -181,8 +183,8 @@ internal sealed class MemberDirectory : IDisposable
     /// <summary>A running member has learned that it has forgotten something; durable on return.</summary>
     public void MarkForgotten(string what) => ForgottenMark.Write(files, path, what);
 
-    /// <inheritdoc cref="SecondClusterMark.Write"/>
-    public RaftException MarkSecondCluster(string what) => SecondClusterMark.Write(files, path, what);
+    /// <inheritdoc cref="StopMark.Write"/>
+    public RaftException Mark(StopMark mark, string what) => mark.Write(files, path, what);
 
     /// <summary>Not formed: takes the token of the cluster that it joins, and the id that is made of it.</summary>
     public void TakeToken(string token)
@@ -320,7 +322,7 @@ internal sealed class MemberDirectory : IDisposable
 
     private void Identify()
     {
-        SecondClusterMark.RequireNone(files, path);
+        StopMark.RequireNone(files, path);
         try
         {
             MemberIdentity? identity = MemberIdentity.Read(files, path);

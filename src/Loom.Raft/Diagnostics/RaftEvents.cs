@@ -74,6 +74,12 @@ internal static class RaftEvents
     public static readonly EventId VoteKept = new(2071, nameof(VoteKept));
     public static readonly EventId LogDamaged = new(2072, nameof(LogDamaged));
     public static readonly EventId LogRepaired = new(2073, nameof(LogRepaired));
+    public static readonly EventId WritesStalled = new(2074, nameof(WritesStalled));
+    public static readonly EventId WritesResumed = new(2075, nameof(WritesResumed));
+    public static readonly EventId LogFilesDeleted = new(2076, nameof(LogFilesDeleted));
+    public static readonly EventId LogFilesRenewed = new(2077, nameof(LogFilesRenewed));
+    public static readonly EventId DirectoryLost = new(2078, nameof(DirectoryLost));
+    public static readonly EventId LinesDropped = new(2079, nameof(LinesDropped));
     public static readonly EventId FeatureLevelRaised = new(2150, nameof(FeatureLevelRaised));
     public static readonly EventId FormationRefused = new(2151, nameof(FormationRefused));
     public static readonly EventId RestoredSettingsReplaced = new(2152, nameof(RestoredSettingsReplaced));

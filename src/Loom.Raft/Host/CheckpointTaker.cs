@@ -42,7 +42,8 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
                 return;
             }
         }
-        if (pace.IsDue(at) || pace.IsDueAtRest(at - appliedAt) || (pace.MayBegin(at) && applier.WantsCheckpoint))
+        bool isWanted = pace.MayBegin(at) && (applier.WantsCheckpoint || context.WantsCheckpoints);
+        if ((isWanted || pace.IsDue(at) || pace.IsDueAtRest(at - appliedAt)) && context.MayCheckpoint())
         {
             _ = Begin(at);
         }
@@ -54,7 +55,7 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
     /// </summary>
     public bool TakeLast(long until)
     {
-        if (failed)
+        if (failed || !context.MayCheckpoint())
         {
             return true;
         }

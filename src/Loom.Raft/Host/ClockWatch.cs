@@ -64,7 +64,7 @@ internal sealed class ClockWatch(HostContext context, RaftCore core, MemberPeers
         {
             log.LogWarning(
                 RaftEvents.ClockPaused,
-                "The clock of {Member} stood still for {Seconds:0.#} s. With read leases, its reads may have been stale just afterwards. Stop a member before you pause its virtual machine",
+                "The clock of {Member} stood still for {Seconds:0.##} s. With read leases, its reads may have been stale just afterwards. Stop a member before you pause its virtual machine",
                 member.Label,
                 pause.Lost / 1e9
             );

@@ -63,6 +63,16 @@ internal sealed class HostContext
     /// <summary>The applier's. Other threads only ask it for owners.</summary>
     public SessionTable Sessions { get; } = new();
 
+    /// <summary>Checkpoints are to follow each other without a pause, because a <see cref="LogRenewal"/> waits for them.</summary>
+    public bool WantsCheckpoints
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>It is false if the data directory is gone. A checkpoint would then fail, and end what may be the last copy (L12).</summary>
+    public Func<bool> MayCheckpoint { get; set; } = static () => true;
+
     /// <summary>The loop ends as soon as it sees this.</summary>
     public bool IsStopping => isStopping;
 

@@ -32,6 +32,15 @@ internal sealed class LogWriterThread
         preparer = context.NewThread("loom log ahead", Prepare);
     }
 
+    /// <summary>While this is set, no batch is written, and so none is acknowledged. Any thread may set it.</summary>
+    public bool IsHeld
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    public void WakePreparer() => ahead.Set();
+
     public void Start()
     {
         writer.Start();
@@ -76,6 +85,7 @@ internal sealed class LogWriterThread
             Exception? error = null;
             try
             {
+                WaitWhileHeld();
                 WriteWhenThereIsSpace(batch);
                 Flush(batch);
             }
@@ -90,6 +100,18 @@ internal sealed class LogWriterThread
             {
                 ahead.Set();
             }
+        }
+    }
+
+    private void WaitWhileHeld()
+    {
+        while (IsHeld)
+        {
+            if (stopping)
+            {
+                throw new IOException("the files of the data directory are gone");
+            }
+            _ = work.Wait(SpaceRetry);
         }
     }
 

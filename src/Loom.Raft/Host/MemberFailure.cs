@@ -1,4 +1,5 @@
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Model;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
@@ -20,6 +21,11 @@ internal static class MemberFailure
                 "This member acknowledges nothing more: {Reason}",
                 failure.Message
             );
+        }
+        else if (failure.GetBaseException() is OutOfMemoryException)
+        {
+            failure = new RaftException(RaftErrorCode.Failed, OutOfMemory.Advice, inner: failure);
+            log.LogCritical(RaftEvents.MemberFailed, "This member has failed: {Reason}", failure.Message);
         }
         else
         {

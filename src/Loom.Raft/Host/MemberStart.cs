@@ -246,9 +246,15 @@ internal sealed class MemberStart : IDisposable
         }
         ClusterFormation formation = peers.Formation;
         long until = context.Now() + context.Options.ElectionTimeout.Ticks * 100;
-        while (formation.Accusation is null && !formation.AllResponded && context.Now() < until)
+        while (
+            (formation.Accusation ?? formation.Successor) is null && !formation.AllResponded && context.Now() < until
+        )
         {
             Check(cancellationToken);
+        }
+        if (formation.Successor is { } successor)
+        {
+            throw RaftException.CannotOpen(directory.Mark(StopMark.Replaced, successor).Message);
         }
         if (formation.Accusation is not { } what)
         {

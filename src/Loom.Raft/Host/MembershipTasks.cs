@@ -41,6 +41,7 @@ internal sealed class MembershipTasks(
     private readonly DepartureTask departures = new(rpc, context.Now);
     private ConfigurationAt adopted;
     private bool adoptedIsCommitted;
+    private bool announcesLineage;
     private int level = running.Replica.Core.Configuration.FeatureLevel;
     private long targetsVersion;
     private long improveAt;
@@ -83,6 +84,12 @@ internal sealed class MembershipTasks(
         }
         core.Inputs.Hears = running.Peers.Heard(configuration);
         formation.Report(core.NoQuorum(context.Now()) ? MemberId.None : core.Leader, running.Log.LastIndex);
+        if (!announcesLineage && running.Applier.Lineage is { FormedAt: not 0 } lineage)
+        {
+            // Only a cluster that has had a leader takes the place of another (H4).
+            announcesLineage = true;
+            formation.Announce(lineage.Earlier);
+        }
         if (core.Role == RaftRole.Leader)
         {
             core.Peers(views);
@@ -117,7 +124,7 @@ internal sealed class MembershipTasks(
         {
             log.LogError(
                 RaftEvents.PeerLostData,
-                "Member {Peer} refuses entries that it had acknowledged: it has lost data, and takes no part any more. Delete its data directory and start it again",
+                "Member {Peer} refuses entries that it had acknowledged: it has lost data, and takes no part any more. Start it again: it then puts its data directory aside, and is filled from the others",
                 peer.Id
             );
             running.Peers.Transport.HangUp(peer.Id);
@@ -149,7 +156,11 @@ internal sealed class MembershipTasks(
         }
         if (formation.SecondCluster is { } proof && !running.Board.HasFailed)
         {
-            context.Inbox.Post(new HostFailed(directory.MarkSecondCluster(proof)));
+            context.Inbox.Post(new HostFailed(directory.Mark(StopMark.SecondCluster, proof)));
+        }
+        if (formation.Successor is { } successor && !running.Board.HasFailed)
+        {
+            context.Inbox.Post(new HostFailed(directory.Mark(StopMark.Replaced, successor)));
         }
         if (!writingPeers && formation.TakePeersToWrite() is { } peers)
         {

@@ -69,6 +69,9 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
         string? obstacle =
             theirs.Channel == ChannelKind.ObserverRpc ? null
             : status.NoQuorum || status.IsCutOff ? "it has no quorum"
+            : status.Wait is { Cause: StallCause.Disk or StallCause.LinkToLeader } wait
+            && context.Now() >= wait.OverdueAt
+                ? "its own writes do not complete"
             : Thread.Observers >= MostObservers ? $"it feeds {MostObservers} observers already"
             : null;
         PeerHello own = untold with { ClusterId = status.ClusterId, From = status.MemberId, Current = members };

@@ -25,6 +25,7 @@ internal sealed class ObserverHost : RaftHost
     private readonly Thread loop;
     private List<ReplicaEvent> spare = [];
     private long openedAt;
+    private long leaveAgainAt = long.MinValue;
     private volatile bool hasReaders;
 
     public ObserverHost(HostSettings settings, IReplicatedStateMachine machine)
@@ -89,6 +90,7 @@ internal sealed class ObserverHost : RaftHost
         Board.Status with
         {
             Problem = Problem,
+            Stall = Describe(Board.Status.Wait, Board.Status.Source),
             Snapshot = follower.Progress,
             IsObserver = true,
             SourceLacksData = follower.SourceLacksData,
@@ -190,8 +192,19 @@ internal sealed class ObserverHost : RaftHost
 
         effects.Discarded.ForEach(one => Context.TryClose("collected state", one.Installation.Dispose));
         Publish(effects);
+        LeaveStalledSource(now);
         CallCompletion.GiveAll(effects);
         Context.Turn.DueAt = Math.Min(effects.NextWake, now + LongestSleep);
+    }
+
+    /// <summary>The source sends entries, and no write gets through it. Another member may have a better link to the leader.</summary>
+    private void LeaveStalledSource(long now)
+    {
+        if (now >= leaveAgainAt && core.Wait is { Cause: StallCause.LinkToLeader } wait && now >= wait.OverdueAt)
+        {
+            leaveAgainAt = now + (wait.OverdueAt - wait.Since);
+            follower.LeaveSource();
+        }
     }
 
     private void Send(ReplicaEffects effects)
@@ -212,7 +225,7 @@ internal sealed class ObserverHost : RaftHost
             Fail(failure);
         }
 
-        if (effects.StatusChanged)
+        if (effects.StatusChanged || core.Wait != Board.Status.Wait)
         {
             Configuration members = core.Fed.Members?.Configuration ?? Board.Configuration;
             if (!ReferenceEquals(members, Board.Configuration))

@@ -67,6 +67,9 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <summary>Gives the vote away, if the options ask for that. Calls are still served meanwhile.</summary>
     public virtual Task LeaveAsync() => Task.CompletedTask;
 
+    /// <summary>An observer has no log, so it has nothing to renew.</summary>
+    public virtual Task RenewLogAsync() => Task.CompletedTask;
+
     /// <summary>Stops new calls, and waits a moment for those that run.</summary>
     public abstract Task DrainAsync();
 
@@ -198,6 +201,14 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
 
         return task;
     }
+
+    /// <summary>Describes a wait that is overdue now, or returns null (N7).</summary>
+    /// <param name="wait">What the replica waits for.</param>
+    /// <param name="leader">The member that takes the writes of this replica.</param>
+    protected string? Describe(WriteStall? wait, MemberId leader) =>
+        wait is not null && Now is var now && now >= wait.OverdueAt
+            ? wait.Describe(now, Board.Configuration.Find(leader)?.Label ?? "the leader")
+            : null;
 
     /// <summary>The time to close counts from now.</summary>
     protected void BeginClosing() => closeBy = Now + Context.Settings.CloseLimit;

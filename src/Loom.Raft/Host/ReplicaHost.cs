@@ -131,6 +131,9 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         {
             Observers = Feed.Thread.Observers,
             LacksSource = lacksSource,
+            Stall = Board.LostFiles
+                ?? Describe(status.Wait, status.Leader)
+                ?? Describe(LoopWait(status), status.Leader),
             Problem = status.Problem ?? (lacksSource ? NoSource : null),
             ObserverLevel = Feed.Thread.Level is < int.MaxValue and int level ? level : 0,
             ObserverClocks = Feed.Thread.Clocks,
@@ -138,6 +141,18 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             NewerObservers = Feed.Visits.Newer,
         };
     }
+
+    /// <summary>A loop that runs takes a step at least once a second.</summary>
+    private WriteStall? LoopWait(RaftNodeStatus status)
+    {
+        long last = Board.SteppedAt;
+        long limit = Math.Max(3_000_000_000, 3 * Context.Options.ElectionTimeout.Ticks * 100);
+        bool runs = last != 0 && status.Role is not (ReplicaRole.Stopped or ReplicaRole.Failed);
+        return runs && Now - last >= limit ? new(StallCause.Loop, last, last + limit) : null;
+    }
+
+    /// <inheritdoc cref="LogRenewal.RequestAsync"/>
+    public override Task RenewLogAsync() => running?.Renewal.RequestAsync() ?? Task.CompletedTask;
 
     void IPeerEvents.Received(Message message, int bytes) => Context.Inbox.AddWaiting(new PeerMessage(message), bytes);
 

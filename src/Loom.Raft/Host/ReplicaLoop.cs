@@ -1,8 +1,11 @@
 using System.Runtime.InteropServices;
+using Loom.Raft.DataDirectory;
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
+using Loom.Raft.Rpc;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
@@ -30,6 +33,8 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
     private bool condemned;
     private readonly LogThrottle stallLine = new();
     private readonly LogThrottle unfitLine = new();
+    private readonly LogThrottle writeStallLine = new();
+    private bool isStallLogged;
 
     /// <summary>Starts the other threads, and returns when the member closes.</summary>
     public void Run()
@@ -37,6 +42,8 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         running.Writer.Start();
         running.Applier.Start();
         running.Snapshots.Start();
+        DirectoryWatch files = new(context, running);
+        files.Start();
         LoopTurn turn = context.Turn;
         Step();
         turn.Open(Step);
@@ -45,6 +52,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
             dueSince = turn.Sleep(now);
             turn.RunOwn(StepInTime);
         }
+        files.Stop();
         turn.Close();
         // The flag may have come before Closing was taken: it is that step which tells every caller what is known of
         // its write (P3).
@@ -69,6 +77,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         events.Add(Awake.Instance);
         ReplicaEffects effects = replica.Step(began, CollectionsMarshal.AsSpan(events));
         CarryOut(effects, began);
+        board.SteppedAt = began;
         events.Clear();
         spare = events;
         context.Writes.IsStepComing =
@@ -114,6 +123,11 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         Discard(effects);
         if (effects.Failure is { } failure && !board.HasFailed)
         {
+            if (failure is LostWritesException)
+            {
+                _ = running.Directory.Mark(StopMark.LostWrites, failure.Message);
+                LostWritesNotice.Send(rpc, board.Status.MemberId);
+            }
             MemberFailure.Tell(failure, board, running.Peers, log);
         }
         if (replica.QuarantinedAt > 0 && !condemned)
@@ -145,6 +159,10 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         slowHolders.Tick(at, running.Log.LastIndex);
         fetcher.Tick(at);
         maintenance.Run(at);
+        if (effects.Failure is null)
+        {
+            running.Renewal.Tick();
+        }
     }
 
     private void Discard(ReplicaEffects effects)
@@ -178,6 +196,24 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         }
     }
 
+    /// <summary>A lost quorum and a full disk have lines of their own.</summary>
+    private void LogStall(RaftNodeStatus status, Configuration members, long at)
+    {
+        bool isStalled = at >= status.Wait?.OverdueAt;
+        bool isExplained = status.Leader.IsNone || status.SpacePause is not null;
+        if (isStalled && !isStallLogged && !isExplained && writeStallLine.TryTake(at))
+        {
+            isStallLogged = true;
+            string why = status.Wait!.Describe(at, members.Find(status.Leader)?.Label ?? "the leader");
+            log.LogWarning(RaftEvents.WritesStalled, "This member is not ready. {Reason}", why);
+        }
+        else if (!isStalled && isStallLogged)
+        {
+            isStallLogged = false;
+            log.LogInformation(RaftEvents.WritesResumed, "No write of this member is stuck any more");
+        }
+    }
+
     private void Publish(ReplicaEffects effects, long at)
     {
         RaftNodeStatus last = board.Status;
@@ -201,6 +237,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
             last.ApplyLacksData ? null : last.ApplyPause,
             status.ApplyLacksData ? null : status.ApplyPause
         );
+        LogStall(status, configuration, at);
         board.Publish(status, configuration);
         if (status.Leader != last.Leader)
         {

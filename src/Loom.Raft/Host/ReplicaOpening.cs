@@ -95,13 +95,15 @@ internal sealed class ReplicaOpening(
         ReplicationLoad load = new(context.Now);
         SnapshotExchange snapshots = new(context, identity, peers, machine, board, load);
         RaftCore core = NewCore(from, opened);
+        LogWriterThread writer = new(context, from.Log);
         return new RunningReplica
         {
             Replica = NewReplica(core, from.Log, opened),
             History = new EntryHistory(identity.Id, core, from.Log),
             Log = from.Log,
             Machine = machine,
-            Writer = new LogWriterThread(context, from.Log),
+            Writer = writer,
+            Renewal = new LogRenewal(context, from.Log, writer),
             Applier = new ApplierThread(context, apply, opened.CheckpointIndex, snapshots.Settled),
             Snapshots = snapshots,
             Load = load,

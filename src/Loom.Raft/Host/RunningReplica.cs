@@ -20,6 +20,8 @@ internal sealed record RunningReplica
 
     public required LogWriterThread Writer { get; init; }
 
+    public required LogRenewal Renewal { get; init; }
+
     public required ApplierThread Applier { get; init; }
 
     public required SnapshotExchange Snapshots { get; init; }

@@ -76,6 +76,14 @@ internal sealed class SourceDialler(
             );
     }
 
+    /// <summary>Whether this member completes a handshake now.</summary>
+    public bool Responds(MemberId member)
+    {
+        IReadOnlyList<string> urls = Members?.Find(member)?.PeerUrls ?? [];
+        using SourceConnection? found = First(urls, [], (address, at) => Greet(address, at, static (made, _) => made));
+        return found is not null;
+    }
+
     /// <summary>From now on the observer dials the members of this history first, and accepts no earlier one.</summary>
     public void Follow(NextHistory next)
     {

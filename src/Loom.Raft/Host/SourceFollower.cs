@@ -98,6 +98,15 @@ internal sealed class SourceFollower
         receiver.Switched();
     }
 
+    /// <summary>Hangs up, so that another member is dialled first. A copy of the state that is under way goes on.</summary>
+    public void LeaveSource()
+    {
+        if (Progress is null)
+        {
+            current?.Dispose();
+        }
+    }
+
     /// <summary>Never waits.</summary>
     public void Stop()
     {
@@ -197,7 +206,7 @@ internal sealed class SourceFollower
         string name = Dialler.Members?.Find(connection.Source)?.Label ?? $"{connection.Source}";
         found(Dialler.ClusterId);
         (current, problem, obstacle) = (connection, null, null);
-        context.NewThread("loom observe send", () => connection.SendAll(clock, context.Options.KeptCopy)).Start();
+        context.NewThread("loom observe send", () => connection.SendAll(clock, context.Options)).Start();
         context.Log.LogInformation(RaftEvents.SourceFound, "The member {Source} feeds this observer", name);
         try
         {
@@ -210,7 +219,7 @@ internal sealed class SourceFollower
         {
             if (e.GetBaseException() is SocketException { SocketErrorCode: SocketError.TimedOut })
             {
-                timeout.Expired();
+                CheckSuspicion(connection.Source);
                 Dialler.Suspect(connection.Source);
             }
 
@@ -222,6 +231,25 @@ internal sealed class SourceFollower
             current = null;
             context.Inbox.Post(new SourceChanged(MemberId.None));
         }
+    }
+
+    /// <summary>
+    /// The observer has hung up on a silent source. If that member responds soon, it was only slow, and the next source
+    /// gets more time. A member that has really died must not slow the next failover.
+    /// </summary>
+    private void CheckSuspicion(MemberId source)
+    {
+        long silence = timeout.Current;
+        long until = context.Now() + timeout.Longest;
+        context
+            .NewThread("loom observe probe", () =>
+            {
+                if (Dialler.Responds(source) && context.Now() <= until)
+                {
+                    timeout.NoteFalseAlarm(silence);
+                }
+            })
+            .Start();
     }
 
     /// <summary>An applier that is behind stops the reading. The source then hangs up, and a snapshot follows.</summary>

@@ -37,6 +37,20 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
         set => Interlocked.Exchange(ref loopStalls, value);
     }
 
+    /// <summary>When the loop last took a step, in ns. It is 0 before the first one.</summary>
+    public long SteppedAt
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>Why this member must acknowledge nothing more: files that it cannot write again were deleted (L12).</summary>
+    public string? LostFiles
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Leaders that were seen to begin.</summary>
     public long LeaderChanges => Interlocked.Read(ref leaderChanges);
 
@@ -84,7 +98,7 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
     private static Lazy<string> PlacementOf(RaftNodeStatus status, Configuration configuration) =>
         new(() =>
             status.Leader.IsNone && !status.NoQuorum
-                ? FurtherLosses.WhileElecting(configuration)
+                ? FurtherLosses.WhileElecting
                 : FurtherLosses.Sentence(configuration, status.MissingVoters, status.NoQuorum, status.CutLinks)
         );
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Loom.Raft.Consensus;
 using Loom.Raft.Model;
+using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 #if LOOM_MUTATIONS
 using Loom.Raft.Diagnostics;
@@ -37,6 +38,10 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     // log.
     private long anewSequence;
     private bool disposed;
+
+    // The first segment of the renewal that is under way. It is 0 until a batch has begun that segment.
+    private long renewedFrom;
+    private bool renewalIsDue;
 
     /// <param name="options">Sizes.</param>
     /// <param name="pool">Makes and takes segment files.</param>
@@ -95,6 +100,8 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     /// durable.
     /// </summary>
     public Exception? Failure { get; private set; }
+
+    public bool IsRenewing { get; private set; }
 
     /// <inheritdoc cref="LogPatches.Damage"/>
     public UnreadableEntries? Damage => patches.Damage;
@@ -197,6 +204,8 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         }
         LogBatch batch = batches.Take();
         batch.CommitHint = HintFor(batch.Sequence);
+        batch.BeginsRenewal = renewalIsDue;
+        renewalIsDue = false;
         return batch;
     }
 
@@ -222,6 +231,7 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
             throw new InvalidOperationException($"batch {sequence} is {batch.Stage}, not flushed");
         }
         segments.Add(batch, isSuperseded: sequence < anewSequence);
+        renewedFrom = batch.BeginsRenewal ? batch.WrittenAt.Sequence : renewedFrom;
         DurableSequence = sequence;
         if (sequence >= anewSequence)
         {
@@ -342,6 +352,49 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
 #endif
     }
 
+    /// <summary>
+    /// Goes on in a new segment, and from now on fills freed segments with zeros (L12). The caller must bring about the
+    /// checkpoints after which the log is cut.
+    /// </summary>
+    public void BeginRenewal()
+    {
+        ThrowIfFailed();
+        IsRenewing = true;
+        renewalIsDue = true;
+        renewedFrom = 0;
+        pool.BeginWiping();
+
+        // An idle log has no batch that could begin the segment. This record changes nothing, and makes one.
+        baseSequence = batches.Add(new LogMark(0, RecordKind.Base, default, BaseIndex, terms.TermAt(BaseIndex)));
+    }
+
+    /// <summary>Returns true if no file holds anything from before <see cref="BeginRenewal"/>. The renewal has then ended.</summary>
+    public bool TryEndRenewal()
+    {
+        IsRenewing &= renewedFrom == 0 || segments.First < renewedFrom || !pool.TryEndWiping();
+        return !IsRenewing;
+    }
+
+    /// <summary>Returns the path of a segment that the log needs and the directory lacks, or null. Any thread may call it.</summary>
+    public string? FindMissingSegment(IFileSystem files, string directory)
+    {
+        // Segments come and go meanwhile. One that the log had both before and after the listing must be in it.
+        long last = segments.Last;
+        SortedSet<string> found = new(
+            files.ListFiles(directory).Select(name => $"{directory}/{name}"),
+            StringComparer.Ordinal
+        );
+        for (long sequence = segments.First; sequence <= last; sequence++)
+        {
+            if (SegmentHeader.PathOf(directory, sequence) is var path && !found.Contains(path))
+            {
+                return path;
+            }
+        }
+
+        return null;
+    }
+
     public long BytesAbove(long index) =>
         index >= LastIndex ? 0 : Math.Max(PendingBytes + segments.BytesFrom(index + 1), 0);
 
@@ -407,6 +460,11 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     {
         if (baseSequence <= DurableSequence)
         {
+            // The index keeps the place of the last entry, which would hold an old segment until the next write.
+            if (IsRenewing && BaseIndex == LastIndex)
+            {
+                segments.RestartAt(BaseIndex);
+            }
             segments.Free(BaseIndex);
         }
     }

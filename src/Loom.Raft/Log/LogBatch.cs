@@ -72,6 +72,9 @@ internal sealed class LogBatch
     /// <summary>Size of a segment that this batch began; 0 when it went into the current one.</summary>
     internal long StartedSegmentBytes { get; set; }
 
+    /// <summary>It begins a new segment although the current one has room, because the log is being renewed (L12).</summary>
+    internal bool BeginsRenewal { get; set; }
+
     /// <summary>It is the unproven batch that a start has found: it may use the <see cref="RescueFile"/>.</summary>
     internal bool IsWrittenAgain { get; init; }
 
@@ -110,6 +113,7 @@ internal sealed class LogBatch
         EntryBytes = 0;
         CommitHint = -1;
         StartedSegmentBytes = 0;
+        BeginsRenewal = false;
         Sequence = sequence;
         Stage = BatchStage.Filling;
     }

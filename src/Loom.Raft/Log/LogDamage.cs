@@ -7,7 +7,7 @@ internal static class LogDamage
 {
     /// <summary>For a log that cannot be repaired.</summary>
     public const string StartOver =
-        "Restore a backup (docs/operate/restore.md), or, in a cluster of several members, delete the whole data directory and start again with the same flags: the others fill it.";
+        "Keep the data directory: it may hold the last copy of the data. A member that hears a quorum of others is filled from them by itself. Otherwise see what is left with loom recover, or restore a backup (docs/operate/restore.md).";
 
     private const string Remedy =
         "Do not cut or delete the file: this member has acknowledged what it held. " + StartOver;

@@ -10,6 +10,15 @@ namespace Loom.Raft.Log;
 internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, SegmentReader reader, SegmentPool pool)
     : IDisposable
 {
+    private long first = files.Count > 0 ? files[0].Sequence : 1;
+    private long last = files.Count > 0 ? files[^1].Sequence : 0;
+
+    /// <summary>The sequence of the oldest file. Any thread may read it.</summary>
+    public long First => Volatile.Read(ref first);
+
+    /// <summary>The sequence of the newest file that is flushed. Any thread may read it.</summary>
+    public long Last => Volatile.Read(ref last);
+
     /// <summary>Bytes of all files.</summary>
     public long SizeBytes { get; private set; } = files.Sum(f => f.Bytes);
 
@@ -29,6 +38,8 @@ internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, S
         {
             files.Add(new SegmentFile(batch.WrittenAt.Sequence, batch.StartedSegmentBytes));
             SizeBytes += batch.StartedSegmentBytes;
+            Volatile.Write(ref first, files[0].Sequence);
+            Volatile.Write(ref last, batch.WrittenAt.Sequence);
         }
 
         if (batch.Entries.Count > 0 && !isSuperseded)
@@ -58,6 +69,7 @@ internal sealed class LogSegments(List<SegmentFile> files, SegmentIndex index, S
         long needed = Math.Min(index.OldestNeeded(baseIndex), files[^1].Sequence);
         while (files[0].Sequence < needed)
         {
+            Volatile.Write(ref first, files[1].Sequence);
             reader.Close(files[0].Sequence);
             pool.Free(files[0].Sequence);
             SizeBytes -= files[0].Bytes;

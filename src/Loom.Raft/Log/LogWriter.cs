@@ -95,7 +95,11 @@ internal sealed class LogWriter : IDisposable
             buffer.Clear();
             long bytes = BatchBytes(batch);
             long writeAt = offset;
-            bool startsSegment = segment is null || offset + bytes > capacity;
+            bool startsSegment = segment is null || offset + bytes > capacity || batch.BeginsRenewal;
+            if (batch.BeginsRenewal)
+            {
+                rescue.Wipe();
+            }
             NewSegment next = startsSegment ? Obtain(bytes, batch.IsWrittenAgain) : default;
             if (!startsSegment)
             {

@@ -74,6 +74,23 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
         heldBytes = file.Length;
     }
 
+    /// <summary>Fills the file with zeros. After a full disk it may be a former segment, with that segment's entries.</summary>
+    public void Wipe()
+    {
+        if (!files.FileExists(path))
+        {
+            heldBytes = 0;
+            return;
+        }
+
+        using IFile file = files.Open(path, create: false);
+        for (long at = 0, length = file.Length; at < length; at += ZeroBlock.Bytes.Length)
+        {
+            file.Write(at, ZeroBlock.Bytes.AsSpan(0, (int)Math.Min(ZeroBlock.Bytes.Length, length - at)));
+        }
+        file.Flush();
+    }
+
     /// <summary>At open: makes a segment of the file. Returns its length, which is at least as asked.</summary>
     /// <exception cref="NoSpaceException">The file is missing or too short, and the disk is full.</exception>
     public long Become(string segment, long bytes)

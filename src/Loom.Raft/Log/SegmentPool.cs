@@ -25,6 +25,11 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     private readonly Lock gate = new();
     private readonly List<SpareSegment> ready = [];
     private readonly Queue<long> freed = [];
+
+    // Spares that may hold old entries while the log is renewed. None is used before it is filled with zeros.
+    private readonly Queue<string> unwiped = [];
+    private bool isWiping;
+    private bool isFilling;
     private IFile? filling;
     private string fillingName = "";
     private long filledTo;
@@ -43,12 +48,15 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         {
             lock (gate)
             {
-                return freed.Count > 0 || IsMissing || filling is not null || (wanted && ready.Count > 0);
+                return freed.Count + unwiped.Count > 0
+                    || IsMissing
+                    || filling is not null
+                    || (wanted && ready.Count > 0);
             }
         }
     }
 
-    private bool IsMissing => ready.Count + (filling is null ? 0 : 1) < options.SpareSegments;
+    private bool IsMissing => ready.Count + unwiped.Count + (filling is null ? 0 : 1) < options.SpareSegments;
 
     /// <summary>
     /// At open: keeps whole spares, deletes the rest. What is in them is not known: a power cut may have come between
@@ -82,6 +90,19 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
 
     /// <summary>Log-writer thread: a spare to rename; null: none waits.</summary>
     public SpareSegment? TryTake()
+    {
+        while (TakeNext() is { } spare)
+        {
+            // Spares are large and look unused, so a clean-up script deletes them first.
+            if (files.FileExists($"{directory}/{spare.Name}"))
+            {
+                return spare;
+            }
+        }
+        return null;
+    }
+
+    private SpareSegment? TakeNext()
     {
         lock (gate)
         {
@@ -183,6 +204,27 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         }
     }
 
+    /// <summary>Loop thread: from now on each spare is filled with zeros before it is used, so that no old entry stays in it.</summary>
+    public void BeginWiping()
+    {
+        lock (gate)
+        {
+            isWiping = true;
+            ready.ForEach(spare => unwiped.Enqueue(spare.Name));
+            ready.Clear();
+        }
+    }
+
+    /// <summary>Loop thread: returns true, and ends the wiping, if no freed segment and no spare holds an old entry.</summary>
+    public bool TryEndWiping()
+    {
+        lock (gate)
+        {
+            isWiping &= freed.Count + unwiped.Count > 0 || isFilling;
+            return !isWiping;
+        }
+    }
+
     public void ThrowIfFailed()
     {
         lock (gate)
@@ -200,7 +242,14 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     {
         lock (gate)
         {
-            ready.Add(spare);
+            if (isWiping)
+            {
+                unwiped.Enqueue(spare.Name);
+            }
+            else
+            {
+                ready.Add(spare);
+            }
         }
     }
 
@@ -235,14 +284,19 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         bool keep;
         lock (gate)
         {
-            keep = ready.Count < options.SpareSegments;
+            keep = !isWiping && ready.Count < options.SpareSegments;
         }
-        if (keep && LengthOf(path) == options.SegmentBytes)
+        if (!files.FileExists(path))
+        {
+            // Another program has deleted it (L12).
+            files.FlushDirectory(directory);
+        }
+        else if (keep && LengthOf(path) == options.SegmentBytes)
         {
             string name = NextName();
             files.Rename(path, $"{directory}/{name}");
             files.FlushDirectory(directory);
-            Ready(name);
+            Ready(name, isWiped: false);
         }
         else
         {
@@ -263,15 +317,24 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
         {
             lock (gate)
             {
-                if (!wanted || ready.Count == 0)
+                if (unwiped.Count > 0)
+                {
+                    fillingName = unwiped.Dequeue();
+                }
+                else if (wanted && ready.Count > 0)
+                {
+                    fillingName = ready[0].Name;
+                    ready.RemoveAt(0);
+                }
+                else
                 {
                     return false;
                 }
-                fillingName = ready[0].Name;
-                ready.RemoveAt(0);
+                isFilling = true;
             }
 
-            filling = files.Open($"{directory}/{fillingName}", create: false);
+            // Another program may have deleted it. Filling it then takes its space anew.
+            filling = files.Open($"{directory}/{fillingName}", create: true);
             filledTo = 0;
         }
 
@@ -287,16 +350,22 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
             filling.Dispose();
             filling = null;
             files.FlushDirectory(directory);
-            Ready(fillingName);
+            Ready(fillingName, isWiped: true);
         }
 
         return true;
     }
 
-    private void Ready(string name)
+    private void Ready(string name, bool isWiped)
     {
         lock (gate)
         {
+            isFilling &= !isWiped;
+            if (isWiping && !isWiped)
+            {
+                unwiped.Enqueue(name);
+                return;
+            }
             wanted = false;
             ready.Add(new SpareSegment(name, IsFilled: true));
         }

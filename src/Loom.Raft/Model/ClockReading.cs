@@ -20,4 +20,8 @@ internal readonly record struct ClockPause(long Lost, long SeenAt);
 /// <param name="DateAhead">Of the agreed date.</param>
 /// <param name="Rate">Compared with the source's clock.</param>
 /// <param name="Pause">Of the observer, with the time of the source's clock.</param>
-internal sealed record ObserverClock(string Name, TimeSpan DateAhead, ClockRate? Rate, ClockPause? Pause);
+internal sealed record ObserverClock(string Name, TimeSpan DateAhead, ClockRate? Rate, ClockPause? Pause)
+{
+    /// <summary>The same ping says up to which revision the observer has erased compacted values from its files.</summary>
+    public long ErasedRevision { get; init; }
+}

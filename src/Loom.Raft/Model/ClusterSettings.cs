@@ -21,6 +21,9 @@ internal static class ClusterSettings
     /// <summary>Keeps what follows the first comma in the value of <see cref="ReadLeases"/>. No user sets it by this name.</summary>
     public const string ReadLeaseScope = "read-lease-scope";
 
+    /// <summary>The shortest duration of a read lease. A fifth of it is the pause of a clock that a lease survives.</summary>
+    public const string ReadLeaseFloor = "read-lease-floor";
+
     public const string On = "on";
     public const string Off = "off";
     public const string Majority = "majority";
@@ -95,6 +98,10 @@ internal static class ClusterSettings
     /// <summary>Zero: the autopilot is off.</summary>
     public static TimeSpan FailoverDelayOf(Configuration configuration, TimeSpan own) =>
         Duration(configuration.Setting(FailoverDelay)) ?? own;
+
+    /// <summary>Returns zero if leases may be as short as the links allow.</summary>
+    public static TimeSpan ReadLeaseFloorOf(Configuration configuration) =>
+        Duration(configuration.Setting(ReadLeaseFloor)) ?? TimeSpan.Zero;
 
     /// <summary>Zero: no standby is removed.</summary>
     public static TimeSpan RemovalDelayOf(Configuration configuration, TimeSpan own) =>

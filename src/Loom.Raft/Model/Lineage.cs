@@ -58,12 +58,22 @@ internal sealed record Lineage
         {
             if (Terms[i].Term == position.Term)
             {
+#if LOOM_MUTATIONS
+                if (Diagnostics.Mutations.On("H1-term-alone-names-history"))
+                {
+                    return position.Index <= last;
+                }
+#endif
                 return Terms[i].Process == position.Leader && position.Index <= last;
             }
         }
 
         return position.Term == 0;
     }
+
+    /// <summary>Returns the term of an entry of this history, or null if the entry is newer, or older than the terms that are kept.</summary>
+    public long? TermAt(long index) =>
+        index <= Index && Terms.LastOrDefault(one => one.First <= index) is { Term: > 0 } found ? found.Term : null;
 
     /// <summary>An earlier cluster had this token.</summary>
     public bool HadToken(ulong tokenHash) =>

@@ -162,6 +162,9 @@ public sealed class RaftNodeOptions
     /// <summary>On an observer: the file that has its state of a lost history, while that exists. Its source hears of it.</summary>
     internal Func<string?> KeptCopy { get; set; } = static () => null;
 
+    /// <summary>On an observer: up to which revision it has erased compacted values. Its pings tell its source (S11).</summary>
+    internal Func<long> ErasedRevision { get; set; } = static () => 0;
+
     /// <summary>On a member: its state has lost records, so its observers are to offer copies (S9). It must not wait.</summary>
     internal Func<bool> LacksData { get; set; } = static () => false;
 

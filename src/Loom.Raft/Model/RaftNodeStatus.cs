@@ -107,6 +107,15 @@ public sealed record RaftNodeStatus
     /// <summary>No leader was heard for longer than a failover takes. Calls still wait, but another member may serve them.</summary>
     internal bool IsCutOff { get; init; }
 
+    /// <summary>The flush or the write that this replica waits for, whether it is overdue or not. It is null if there is none.</summary>
+    internal Model.WriteStall? Wait { get; init; }
+
+    /// <summary>
+    /// Why writes through this replica do not complete, although it may hear its leader: its disk, its link or the quorum.
+    /// It is null while they complete.
+    /// </summary>
+    public string? Stall { get; init; }
+
     /// <summary>The leader, or an observer's source, is gone, and is being replaced. Callers should wait, and see no error.</summary>
     internal bool IsElecting { get; init; }
 
@@ -145,7 +154,7 @@ public sealed record RaftNodeStatus
 
     /// <summary>
     /// What may be lost from here on, e.g. "You can lose any one datacenter.": without <see cref="MissingVoters"/>
-    /// and across links that are cut, and what it was with all members well. Empty before formation.
+    /// and across links that are cut. Empty before formation.
     /// </summary>
     public string Placement
     {

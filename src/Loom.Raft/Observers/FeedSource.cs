@@ -188,6 +188,14 @@ internal sealed class FeedSource
             );
         }
 
+        // This member applies nothing while its disk hangs, so its observers would only grow stale.
+        if (Member.Status.Wait is { Cause: StallCause.Disk } flush && now >= flush.OverdueAt)
+        {
+            ForEach(now, static (link, _) =>
+                _ = link.IsCopying ? 0 : throw new IOException("the disk of this member hangs")
+            );
+        }
+
         // A member that was removed keeps its certificate, and must not go on as an observer (O5).
         if (Member.Configuration is var members && !ReferenceEquals(members, admittedBy))
         {

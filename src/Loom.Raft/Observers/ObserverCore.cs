@@ -19,6 +19,8 @@ internal sealed class ObserverCore
     private readonly SeededRandom random;
     private readonly ReadBarrier reads;
     private readonly List<Pending> none = [];
+    private readonly ProgressTimer writes;
+    private StallCause lastCause = StallCause.Quorum;
     private Forwarder forwarder;
     private Proposer proposer;
     private SourceView view;
@@ -38,6 +40,7 @@ internal sealed class ObserverCore
         Fed = new FedEntries(options, effects);
         (forwarder, proposer) = NewProposer();
         reads = new ReadBarrier(options, effects.Reads);
+        writes = new(2 * options.ElectionTimeout, 20 * options.ElectionTimeout);
     }
 
     public FedEntries Fed { get; }
@@ -53,6 +56,9 @@ internal sealed class ObserverCore
 
     /// <inheritdoc cref="Proposer.Unsettled"/>
     public long Unsettled => proposer.Unsettled;
+
+    /// <summary>The wait of this observer's writes, or null if none waits (N7).</summary>
+    public WriteStall? Wait => writes.Stall(lastCause);
 
     private long NoQuorumAt =>
         Source.IsNone ? lostAt + (TimeoutsWithoutSource * options.ElectionTimeout) : long.MaxValue;
@@ -89,6 +95,7 @@ internal sealed class ObserverCore
             ApplyHash = Fed.State.ApplyHash,
             NoQuorum = noQuorum,
             IsCutOff = isCutOff,
+            Wait = Wait,
             Failure = effects.Failure?.Message,
             ApplyPause = applyPause,
         };
@@ -236,9 +243,15 @@ internal sealed class ObserverCore
     /// </summary>
     private void LeaveHistory()
     {
-        proposer.ConcludeAll(RaftErrorCode.NewHistory);
         reads.FailAll(RaftErrorCode.NewHistory);
-        (forwarder, proposer) = NewProposer();
+#if LOOM_MUTATIONS
+        if (!Diagnostics.Mutations.On("H3-writes-outlive-history"))
+#endif
+        {
+            proposer.ConcludeAll(RaftErrorCode.NewHistory);
+            (forwarder, proposer) = NewProposer();
+        }
+
         view = default;
         isBetweenHistories = noQuorum = effects.StatusChanged = true;
     }
@@ -341,6 +354,8 @@ internal sealed class ObserverCore
             proposer.NoticeSent(now);
         }
 
+        writes.Tick(now, proposer.Unsettled > 0, proposer.AppliedWrites);
+        lastCause = proposer.Oldest is { } oldest ? CauseOf(oldest) : lastCause;
         Round = Source.IsNone ? 0 : reads.NextRound(now);
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("O4-read-without-barrier") && Round != 0)
@@ -354,6 +369,12 @@ internal sealed class ObserverCore
             : long.MaxValue;
         effects.NextWake = Math.Min(Math.Min(proposer.SweepAt, reads.SweepAt), changesAt);
     }
+
+    private StallCause CauseOf(Pending write) =>
+        Source.IsNone || view.Leader.IsNone ? StallCause.Quorum
+        : write.State != PendingState.Appended ? StallCause.LinkToLeader
+        : write.Index > view.Applied ? StallCause.Quorum
+        : StallCause.Apply;
 
     /// <summary>The applier has reported all earlier works, so the configuration here is that of the state.</summary>
     private CapturedSnapshot? Describe(IStateSnapshot? state)

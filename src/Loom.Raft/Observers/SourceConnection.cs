@@ -77,7 +77,7 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
     }
 
     /// <summary>The sending thread. It ends with the connection.</summary>
-    public void SendAll(SourceClock clock, Func<string?> keptCopy)
+    public void SendAll(SourceClock clock, RaftNodeOptions own)
     {
         try
         {
@@ -89,7 +89,8 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
                     pingAt = clock.Now + PingInterval;
                     WireWriter ping = connection.Begin();
                     clock.EncodePing(ping);
-                    ping.Text(keptCopy() ?? "");
+                    ping.Text(own.KeptCopy() ?? "");
+                    ping.Int64(own.ErasedRevision());
                     connection.Send(FrameKind.Ping);
                 }
                 else if (Waiting.TryTake(out object? next, (int)(left / 1_000_000) + 1))

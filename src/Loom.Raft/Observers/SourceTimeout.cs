@@ -15,6 +15,9 @@ internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
     private long sampledAt;
     private long longestWait;
 
+    /// <summary>What another thread has noted, until the next message takes it. It is 0 if there is nothing.</summary>
+    private long falseAlarm;
+
     public long Longest { get; } = Math.Max(4 * Interval, electionTimeout);
 
     /// <summary>In ns.</summary>
@@ -27,6 +30,11 @@ internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
     public void Received(long waitedSince)
     {
         long at = now();
+        if (Interlocked.Exchange(ref falseAlarm, 0) is > 0 and long silence)
+        {
+            alarms.Add(at, 2 * silence);
+        }
+
         longestWait = Math.Max(longestWait, at - waitedSince);
         if (at - sampledAt >= Interval * 3 / 4)
         {
@@ -36,6 +44,6 @@ internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
         }
     }
 
-    /// <summary>The observer hangs up, and never learns whether its source was only slow. So each timeout counts as an alarm.</summary>
-    public void Expired() => alarms.Add(now(), 2 * Current);
+    /// <summary>A source that the observer left after this silence, in ns, has turned out to be alive. Any thread may call it.</summary>
+    public void NoteFalseAlarm(long silence) => Volatile.Write(ref falseAlarm, silence);
 }

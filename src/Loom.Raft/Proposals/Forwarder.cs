@@ -17,6 +17,12 @@ namespace Loom.Raft.Proposals;
 /// would name another entry).</param>
 internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<ForwardMessage> outbox, ulong firstTag)
 {
+    /// <summary>
+    /// What a slow link carries in an election timeout. Silence behind more bytes than this is the time of their transfer.
+    /// Sending them again then would only fill the link further.
+    /// </summary>
+    private const long SlowLinkBytes = 256 << 10;
+
     private readonly Queue<Pending> ready = new();
     private readonly Dictionary<ulong, Pending> unreceipted = [];
     private readonly SortedSet<MemberId> connected = [];
@@ -186,7 +192,7 @@ internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<Forw
         pending.State switch
         {
             PendingState.Backoff => pending.RetryAt,
-            PendingState.Forwarded => pending.SentAt + ResendAfter,
+            PendingState.Forwarded => pending.SentAt + (ResendAfter * (1 + (bytesInFlight / SlowLinkBytes))),
             _ => long.MaxValue,
         };
 

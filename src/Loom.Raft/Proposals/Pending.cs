@@ -75,6 +75,9 @@ internal sealed class Pending
 
     public long RetryAt { get; set; }
 
+    /// <summary>Where the leader has appended the newest attempt. It is 0 until that is known.</summary>
+    public long Index => current.Index;
+
     /// <summary>No attempt is in a log or on its way to one.</summary>
     public bool NoOpenAttempt => current.Tag == 0 && !lost && (earlier is null || earlier.Count == 0);
 

@@ -35,6 +35,12 @@ internal sealed class Proposer
     /// <summary>Proposals that are not settled, waiting ones included.</summary>
     public long Unsettled => unsettled.Count;
 
+    /// <inheritdoc cref="UnsettledProposals.Oldest"/>
+    public Pending? Oldest => unsettled.Oldest;
+
+    /// <summary>Grows whenever an entry of this process is applied here, or a snapshot may have brought one.</summary>
+    public long AppliedWrites { get; private set; }
+
     /// <summary>
     /// Takes a request, or refuses it at once with <paramref name="gate"/> (0: open) or because a bound is reached.
     /// </summary>
@@ -251,7 +257,11 @@ internal sealed class Proposer
     }
 
     /// <inheritdoc cref="ProposalOutcomes.Applied"/>
-    public void OnOutcome(in LocalOutcome outcome) => outcomes.Applied(outcome);
+    public void OnOutcome(in LocalOutcome outcome)
+    {
+        AppliedWrites++;
+        outcomes.Applied(outcome);
+    }
 
     /// <summary>Everything up to here is applied, and the outcomes of it were taken.</summary>
     public void OnApplied(long index) => forwarder.AppliedIndex = index;
@@ -265,6 +275,7 @@ internal sealed class Proposer
     /// </summary>
     public void OnJump(long index, long term, SessionInquiry inquiry, SessionResponses responses)
     {
+        AppliedWrites++;
         outcomes.Installed(index, inquiry, responses);
         OnApplied(index);
         _ = forwarder.Committed(index, term);

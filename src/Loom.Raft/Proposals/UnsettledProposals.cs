@@ -31,6 +31,21 @@ internal sealed class UnsettledProposals(
 
     public long Count => queue.Count + (numbered.Next - numbered.Floor) + ofClients.Count;
 
+    /// <summary>The proposal that has been on its way for the longest time, roughly. It is null if none is on its way.</summary>
+    public Pending? Oldest
+    {
+        get
+        {
+            if ((opening.Pending ?? numbered.Find(numbered.Floor)) is { } own)
+            {
+                return own;
+            }
+
+            using Dictionary<ProposalId, Pending>.ValueCollection.Enumerator all = ofClients.Values.GetEnumerator();
+            return all.MoveNext() ? all.Current : null;
+        }
+    }
+
     /// <summary>The unsettled proposal with this id, or null.</summary>
     public Pending? Find(ProposalId id) =>
         Session != 0 && id.Session == Session ? numbered.Find(id.Sequence) : ofClients.GetValueOrDefault(id);

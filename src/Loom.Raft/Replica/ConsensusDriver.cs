@@ -19,6 +19,9 @@ internal sealed class ConsensusDriver(
     /// <summary>The write whose flush is being timed; sequence 0: none.</summary>
     private (long Sequence, long At) timed;
 
+    // The core's term, and a write of the log that is not before the one which has saved it.
+    private (long Term, long Sequence) saved;
+
     /// <summary>When the core wants to be woken at the latest.</summary>
     public long Deadline { get; private set; }
 
@@ -36,6 +39,11 @@ internal sealed class ConsensusDriver(
         if (timed.Sequence == 0 && log.WriteSequence > log.DurableSequence)
         {
             timed = (log.WriteSequence, now);
+        }
+
+        if (core.Term != saved.Term)
+        {
+            saved = (core.Term, log.WriteSequence);
         }
 
         if (output.AfterFlush.Count > 0)
@@ -66,6 +74,11 @@ internal sealed class ConsensusDriver(
         {
             core.FlushTime += (now - timed.At - core.FlushTime) / 2;
             timed = default;
+        }
+
+        if (log.DurableSequence >= saved.Sequence)
+        {
+            core.NoteTermOnDisk(saved.Term);
         }
 
         held.Release(log.DurableSequence, core.Term, effects.Control);

@@ -26,6 +26,9 @@ internal interface IReplicaLog : IRaftLog
     /// <summary>The entry that a read has found damaged, and that has no copy yet (L11). 0: there is none.</summary>
     long DamagedIndex { get; }
 
+    /// <summary>The log replaces its files, so it keeps no entries for members that may fall behind (L12).</summary>
+    bool IsRenewing => false;
+
     /// <summary>Takes copies of damaged entries. It ignores those that the log does not hold any more.</summary>
     void Patch(IReadOnlyList<Entry> copies);
 

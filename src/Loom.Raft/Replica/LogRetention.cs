@@ -40,6 +40,12 @@ internal sealed class LogRetention(ReplicaOptions options)
             return Math.Max(log.BaseIndex, applied);
         }
 #endif
+        if (log.IsRenewing)
+        {
+            // A member whose disk hangs must not hold a renewal up. It gets a snapshot later.
+            return Math.Max(log.BaseIndex, previous);
+        }
+
         long limit = Math.Min(previous, Tail(previous, applied, log));
         for (int i = 0; i < peers.Count; i++)
         {

@@ -32,6 +32,7 @@ internal sealed class ReplicaCore
     private readonly Captures captures;
     private readonly AppliedState state;
     private readonly LeaderHealth leaderHealth;
+    private readonly WriteHealth writeHealth;
     private readonly StatusBuilder status;
     private readonly WriteOrigins origins = new();
 
@@ -93,6 +94,7 @@ internal sealed class ReplicaCore
         );
         Lease = new LeaseReads(options, core, consensus, log, applyQueue, gate);
         leaderHealth = new LeaderHealth(options, core, log, applyQueue, exchange, transfers, effects);
+        writeHealth = new WriteHealth(options, core, log, proposer);
         status = new StatusBuilder(options, core, log, gate, applyQueue, exchange, checkpoints, effects);
         log.AdvanceApplied(opened.Index);
     }
@@ -144,7 +146,7 @@ internal sealed class ReplicaCore
     public long UnsettledProposals => proposer.Unsettled;
 
     /// <summary>A picture of this replica; the host adds what the connections know.</summary>
-    public RaftNodeStatus CaptureStatus() => status.Capture(Lease.Published is not null);
+    public RaftNodeStatus CaptureStatus() => status.Capture(Lease.Published is not null, writeHealth.Capture());
 
     /// <summary>Takes events in order and returns what to do about them; valid until the next call.</summary>
     public ReplicaEffects Step(long now, ReadOnlySpan<ReplicaEvent> events)
@@ -290,6 +292,7 @@ internal sealed class ReplicaCore
         calls.Advance(now);
         state.Advance(now);
         leaderHealth.Check(now);
+        writeHealth.Tick(now);
 
         // Last: it publishes what the messages of this step tell the leader (G4).
         Lease.Advance(now);

@@ -1,5 +1,7 @@
 using Loom.Raft.Consensus;
+using Loom.Raft.Model;
 using Loom.Raft.Proposals;
+using Loom.Raft.Sessions;
 
 namespace Loom.Raft.Replica;
 
@@ -107,10 +109,11 @@ internal sealed class StateSwitch(
     private InstallSnapshot? Validate(SnapshotCollected collected)
     {
         StatePosition at = collected.Manifest.At;
-        long clusterTime = 0;
+        long clusterTime;
+        Lineage lineage;
         try
         {
-            clusterTime = AppliedSection.ClusterTimeOf(at.Section.Span);
+            clusterTime = AppliedSection.Decode(at.Section.Span, new SessionTable(), out lineage).ClusterTime;
         }
         catch (RaftException unusable)
         {
@@ -133,6 +136,7 @@ internal sealed class StateSwitch(
             return null;
         }
 
+        RequireSameHistory(lineage);
         if (at.Index == log.BaseIndex && at.Term == log.TermAt(at.Index))
         {
             Placed(collected);
@@ -146,6 +150,19 @@ internal sealed class StateSwitch(
             clusterTime,
             collected.Manifest.SourceTerm
         );
+    }
+
+    /// <summary>
+    /// E16. A snapshot replaces the whole log, so no conflict of entries would show that the cluster has lost what was
+    /// committed here. The snapshot knows the term of each of its entries, and that must be the term which this log has.
+    /// </summary>
+    private void RequireSameHistory(Lineage snapshot)
+    {
+        long committed = Math.Clamp(applyQueue.HandedOver, log.BaseIndex, log.LastIndex);
+        if (committed > 0 && snapshot.TermAt(committed) is { } term && term != log.TermAt(committed))
+        {
+            throw LostWrites.From(committed, committed);
+        }
     }
 
     /// <summary>Its place is in the log, not flushed yet.</summary>

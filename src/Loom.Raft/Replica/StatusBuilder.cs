@@ -24,7 +24,7 @@ internal sealed class StatusBuilder(
     /// <summary>Why the applier waits for space, or null (S6).</summary>
     public ApplyPaused ApplyPause { get; set; } = new(null);
 
-    public RaftNodeStatus Capture(bool holdsReadLease)
+    public RaftNodeStatus Capture(bool holdsReadLease, WriteStall? wait)
     {
         core.Peers(peers);
         PeerStatus[] rows = new PeerStatus[peers.Count];
@@ -69,6 +69,7 @@ internal sealed class StatusBuilder(
             CheckpointIndex = checkpoints.Index,
             QuarantinedAt = exchange.QuarantinedAt,
             StatesDifferAt = exchange.StatesDifferAt,
+            Wait = wait,
             LogPause = LogPause,
             ApplyPause = ApplyPause.Reason,
             ApplyLacksData = ApplyPause.LacksData,

@@ -20,10 +20,9 @@ internal static class FurtherLosses
         params IReadOnlyCollection<CutLink> cuts
     )
     {
-        string whole = PlacementSentence.Of(configuration);
         if (noQuorum)
         {
-            return $"No quorum on this member: its writes and linearizable reads wait for a majority of the voters. The others may be working, so ask them. Start those that have stopped, or repair their connections. With all members well: {whole}";
+            return "No quorum on this member: its writes and linearizable reads wait for a majority of the voters. The others may be working, so ask them. Start those that have stopped, or repair their connections.";
         }
 
         MemberId[] voters = [.. configuration.Voters.Union(configuration.OutgoingVoters)];
@@ -33,7 +32,7 @@ internal static class FurtherLosses
         );
         if (missing.Length == 0 && cut is null)
         {
-            return whole;
+            return PlacementSentence.Of(configuration);
         }
 
         string away =
@@ -41,14 +40,13 @@ internal static class FurtherLosses
                 ? ""
                 : $"{string.Join(", ", missing)} {(missing.Length == 1 ? "does" : "do")} not count now: cut off from the leader, or behind. ";
         string apart = cut is null ? "" : $"{NameOf(cut.One)} and {NameOf(cut.Other)} do not hear each other. ";
-        return $"{away}{apart}{Left(configuration, lost, cuts, missing.Length > 0 ? " more" : "")} With all members well: {whole}";
+        return $"{away}{apart}{Left(configuration, lost, cuts, missing.Length > 0 ? " more" : "")}";
 
         string NameOf(MemberId id) => configuration.Find(id)?.Name ?? id.ToString();
     }
 
     /// <summary>What is said while no member leads: whom the next leader will hear is not known yet.</summary>
-    internal static string WhileElecting(Configuration configuration) =>
-        $"No member leads now: writes wait for an election. With all members well: {PlacementSentence.Of(configuration)}";
+    internal const string WhileElecting = "No member leads now: writes wait for an election.";
 
     /// <summary>
     /// Whether the members that are left elect and commit, by the quorum that the cluster itself counts with.

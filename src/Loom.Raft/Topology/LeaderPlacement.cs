@@ -36,7 +36,7 @@ internal sealed class LeaderPlacement(
     private readonly SortedDictionary<string, long> countedBefore = new(StringComparer.Ordinal);
 
     /// <summary>When each voter last reported that it does not hear another one.</summary>
-    private readonly SortedDictionary<(MemberId Reporter, MemberId Missed), long> missedAt = [];
+    private readonly SortedDictionary<(MemberId Reporter, MemberId Missed), (long At, bool IsRepeat)> missedAt = [];
     private long windowBegan = long.MinValue;
     private long movedAt = long.MinValue;
     private int attempts;
@@ -54,7 +54,10 @@ internal sealed class LeaderPlacement(
     /// </summary>
     public long CutTimeout => 9 * electionTimeout / 4;
 
-    /// <summary>A member that loses packets is heard by each voter in turn. So a voter that has missed it lately is no better.</summary>
+    /// <summary>
+    /// A member that loses packets is heard by each voter in turn. So a voter that has missed it repeatedly is no better,
+    /// until it has heard it for this long. One cut that has healed does not count as that.
+    /// </summary>
     private long SteadyTime => 10 * electionTimeout;
 
     private long Wait => health << attempts;
@@ -130,7 +133,10 @@ internal sealed class LeaderPlacement(
             {
                 if ((peer.Hears & (1UL << i)) == 0 && current.Members[i].Role == MemberRole.Voter)
                 {
-                    missedAt[(peer.Id, current.Members[i].Id)] = now;
+                    (MemberId, MemberId) link = (peer.Id, current.Members[i].Id);
+                    bool isKnown =
+                        missedAt.TryGetValue(link, out (long At, bool IsRepeat) before) && now - before.At < SteadyTime;
+                    missedAt[link] = (now, isKnown && (before.IsRepeat || now - before.At > electionTimeout / 2));
                 }
             }
         }
@@ -156,7 +162,8 @@ internal sealed class LeaderPlacement(
             foreach (PeerView peer in members.Peers)
             {
                 bool isSteady =
-                    !missedAt.TryGetValue((peer.Id, lost.Id), out long at) || members.Now - at >= SteadyTime;
+                    !missedAt.TryGetValue((peer.Id, lost.Id), out (long At, bool IsRepeat) missed)
+                    || members.Now - missed.At >= (missed.IsRepeat ? SteadyTime : CutTimeout);
                 if (isSteady && (peer.Hears & needed) == needed && MayLead(current, peer.Id) is { } better)
                 {
                     return new BetterLeader(better.Id, $"{better.Name} hears {lost.Name}, and this leader does not");

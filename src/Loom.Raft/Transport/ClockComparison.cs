@@ -17,7 +17,11 @@ internal sealed class ClockComparison
     /// <summary>A clock counts as wrong for so long after it was last found wrong, ns.</summary>
     private const long Distrust = 30_000_000_000;
 
-    private const long ShortestPause = 1_000_000_000;
+    /// <summary>After a pause of this length the clock is measured anew. A shorter one counts as a wrong rate too.</summary>
+    private const long LongPause = 1_000_000_000;
+
+    /// <summary>A clock has paused if it has lost this much more than its margin allows. The shortest lease has 50 ms to spare.</summary>
+    private const long ShortestPause = 10_000_000;
 
     /// <summary>A rate that has moved by more is measured anew. Older pongs would hide the change.</summary>
     private const double Steady = 0.01;
@@ -39,8 +43,8 @@ internal sealed class ClockComparison
         }
 
         Sample newest = new(pong.Echo, pong.Clock, now);
-        ClockPause? pause = Reading.Pause;
-        if (Unexplained(newest, ClockRate.Margin) is (>= ShortestPause, long lost))
+        ClockPause? pause = ShortPause(newest) ?? Reading.Pause;
+        if (Unexplained(newest, ClockRate.Margin) is (>= LongPause, long lost))
         {
             pause = new ClockPause(lost, now);
             samples.Clear();
@@ -57,7 +61,33 @@ internal sealed class ClockComparison
         samples.Add(newest);
         ClockRate? rate = Narrowest();
         differsUntil = rate is { IsSurelyOutsideMargin: true } ? now + Distrust : differsUntil;
-        Reading = new ClockReading(rate, now < differsUntil, pause);
+
+        // A clock that is still too slow some pongs later has not paused. Its rate has changed.
+        bool isSlow =
+            rate is { IsSurelyOutsideMargin: true }
+            && pause is { Lost: > 0 and < LongPause }
+            && now - pause.Value.SeenAt is > 3 * LongPause and < 10 * LongPause;
+        Reading = new ClockReading(rate, now < differsUntil, isSlow ? null : pause);
+    }
+
+    /// <summary>Returns the pause that this pong shows of a clock which ran right until now, or null.</summary>
+    private ClockPause? ShortPause(Sample newest)
+    {
+        if (!Reading.IsTrusted)
+        {
+            return null;
+        }
+
+        foreach (Sample older in samples)
+        {
+            (long theirs, long least, _) = newest.Since(older);
+            if (least - theirs >= ShortestPause + (least * ClockRate.Margin))
+            {
+                return new ClockPause(least - theirs, newest.ReceivedAt);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>By how much the rate so far, with this slack, fails to explain a pong. And what the other clock has lost then.</summary>

@@ -113,6 +113,9 @@ internal sealed record PeerHello
     /// <summary>Formed: the configuration in force at the sender; null: not formed.</summary>
     public Configuration? Current { get; init; }
 
+    /// <summary>Formed: the clusters that the sender's was restored or recovered from, once it has had a leader (H4).</summary>
+    public IReadOnlyList<EarlierCluster> Replaced { get; init; } = [];
+
     /// <summary>
     /// In place of this member's own hello, for a caller that does not belong to the cluster: with the token's hash,
     /// the ids and the incarnations he could come back in a member's name.
@@ -147,6 +150,11 @@ internal sealed record PeerHello
         writer.Int64(ConfigurationIndex);
         writer.UInt64(Leader.Value);
         writer.Blob(Current is null ? [] : ConfigurationCodec.Encode(Current));
+        writer.List(Replaced, static (writer, cluster) =>
+        {
+            writer.UInt64(cluster.Id);
+            writer.UInt64(cluster.TokenProof);
+        });
     }
 
     /// <exception cref="WireException">Not a hello of this version, or one that no member sends.</exception>
@@ -186,6 +194,12 @@ internal sealed record PeerHello
             ConfigurationIndex = reader.Int64(),
             Leader = new MemberId(reader.UInt64()),
             Current = DecodeConfiguration(reader.Blob()),
+            Replaced = reader.List(
+                16,
+                static (ref item) => new EarlierCluster(item.UInt64(), item.UInt64()),
+                Lineage.MaxEarlier,
+                "replaced clusters"
+            ),
         };
     }
 

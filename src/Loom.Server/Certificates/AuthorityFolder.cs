@@ -47,9 +47,9 @@ internal sealed class AuthorityFolder : IDisposable
             }
 
             using AuthorityFolder authority = new(folder);
-            foreach (CertificateHolder holder in holders)
+            foreach ((int place, CertificateHolder holder) in holders.Index())
             {
-                authority.Add(holder, validity);
+                authority.Add(holder, Staggered(validity, place, isClient: holder.Hosts.Count == 0));
             }
         });
 
@@ -73,16 +73,15 @@ internal sealed class AuthorityFolder : IDisposable
     public void Renew(IEnumerable<CertificateHolder> holders, TimeSpan validity)
     {
         List<(string Folder, string Pair, string Text)> renewed = [];
-        foreach (CertificateHolder holder in holders)
+        foreach ((int place, CertificateHolder holder) in holders.Index())
         {
             string folder = Path.Combine(path, holder.Name);
             foreach (string pair in PairsOf(holder.Name))
             {
                 using X509Certificate2 old = X509CertificateLoader.LoadCertificateFromFile(Certificate(folder, pair));
                 IEnumerable<string> hosts = holder.Hosts.Count > 0 ? HostsOf(pair, holder) : Issuer.HostsOf(old);
-                renewed.Add(
-                    (folder, pair, IssuerOf(pair).Renew(holder.Name, old.PublicKey, hosts, UseOf(pair), validity))
-                );
+                TimeSpan own = holders.Skip(1).Any() ? Staggered(validity, place, pair == ClientPair) : validity;
+                renewed.Add((folder, pair, IssuerOf(pair).Renew(holder.Name, old.PublicKey, hosts, UseOf(pair), own)));
             }
         }
 
@@ -123,13 +122,25 @@ internal sealed class AuthorityFolder : IDisposable
     public void Reissue(TimeSpan validity)
     {
         List<(string Folder, string Pair, IssuedPair Issued)> all = [];
-        foreach (string name in Names)
+        foreach ((int place, string name) in Names.Index())
         {
             string folder = Path.Combine(path, name);
             foreach (string pair in PairsOf(name))
             {
                 using X509Certificate2 old = X509CertificateLoader.LoadCertificateFromFile(Certificate(folder, pair));
-                all.Add((folder, pair, IssuerOf(pair).Issue(name, Issuer.HostsOf(old), UseOf(pair), validity)));
+                all.Add(
+                    (
+                        folder,
+                        pair,
+                        IssuerOf(pair)
+                            .Issue(
+                                name,
+                                Issuer.HostsOf(old),
+                                UseOf(pair),
+                                Staggered(validity, place, pair == ClientPair)
+                            )
+                    )
+                );
             }
         }
 
@@ -187,4 +198,11 @@ internal sealed class AuthorityFolder : IDisposable
 
     private Issuer Open(string name) =>
         Issuer.Open(new IssuedPair(File.ReadAllText(Certificate(path, name)), File.ReadAllText(Key(path, name))));
+
+    /// <summary>
+    /// Certificates that are made together must not end together, or a forgotten renewal stops all members in one second.
+    /// Each further member gets one percent more time. Clients get the most, so that the doctor can still connect.
+    /// </summary>
+    private static TimeSpan Staggered(TimeSpan validity, int place, bool isClient) =>
+        validity + (validity / 100 * (isClient ? 10 : place % 10));
 }

@@ -35,6 +35,9 @@ internal sealed record CommandContext
     /// <summary>The reader of standard output has gone. .NET's console hides that from a writer.</summary>
     public Func<bool> IsOutputClosed { get; init; } = static () => false;
 
+    /// <summary>Asks a person a question, and returns whether the answer is yes. It is null if no terminal is there.</summary>
+    public Func<string, bool>? Ask { get; init; }
+
     public static CommandContext FromProcess() =>
         new()
         {
@@ -50,6 +53,7 @@ internal sealed record CommandContext
             IsTerminal = !Console.IsOutputRedirected && System.Environment.GetEnvironmentVariable("TERM") != "dumb",
             IsInputRedirected = Console.IsInputRedirected,
             AskSecret = static prompt => Console.IsInputRedirected ? null : ReadSecret(prompt),
+            Ask = Console.IsInputRedirected || Console.IsErrorRedirected ? null : ReadAnswer,
             OwnsProcess = true,
             ErrorColumns = static () =>
                 Console.IsErrorRedirected || System.Environment.GetEnvironmentVariable("TERM") == "dumb" ? 0
@@ -57,6 +61,12 @@ internal sealed record CommandContext
                 : 80,
             IsOutputClosed = static () => NativeCalls.IsLinux && NativeCalls.IsBroken(1),
         };
+
+    private static bool ReadAnswer(string question)
+    {
+        Console.Error.Write($"{question} [y/N] ");
+        return Console.ReadLine()?.Trim().ToUpperInvariant() is "Y" or "YES";
+    }
 
     private static string ReadSecret(string prompt)
     {

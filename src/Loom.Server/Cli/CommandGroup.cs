@@ -5,6 +5,7 @@ using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Cli.Import;
 using Loom.Server.Cli.Maps;
+using Loom.Server.Cli.Revert;
 using Loom.Server.Cli.Security;
 using Loom.Server.Cli.Shell;
 
@@ -32,6 +33,7 @@ internal sealed record CommandGroup(string Title, (Command Command, string Brief
                     (WatchCommand.Create(common), "follow changes"),
                     (HistoryCommand.Create(common), "a key's past values"),
                     (DiffCommand.Create(common), "compare two revisions"),
+                    (RevertCommand.Create(common), "undo a mistake"),
                     (LeaseCommands.Create(common), "keys that expire"),
                     (LockCommand.Create(common), "run under a lock"),
                     (MapCommands.Create(common), "records and indexes"),
@@ -76,6 +78,7 @@ internal sealed record CommandGroup(string Title, (Command Command, string Brief
                     (UserCommands.Create(common), "users and passwords"),
                     (RoleCommands.Create(common), "rights to keys"),
                     (AuditCommand.Create(common, context), "who changed what"),
+                    (EraseCommand.Create(common), "wipe deleted values"),
                 ]
             ),
             new(

@@ -108,6 +108,20 @@ internal sealed class CommandLineOptions
         return command;
     }
 
+    /// <summary>
+    /// The flags with which the user has named the cluster, each after a space, and without a password. A command that
+    /// Loom prints must have them too, or it would go to another cluster.
+    /// </summary>
+    public string ConnectionWords(ParseResult parsed)
+    {
+        IEnumerable<string> words =
+            from option in (Option<string?>[])[endpoints, named, certs, cacert, cert, key, user]
+            let value = parsed.GetValue(option)
+            where value is not null
+            select $" {option.Name} {Data.RangeArguments.ForShell(option == user ? value.Split(':')[0] : value)}";
+        return string.Concat(words) + (parsed.GetValue(skipVerify) ? $" {skipVerify.Name}" : "");
+    }
+
     /// <summary>What the help of a command leaves out. A group of commands uses no option itself.</summary>
     public Option[] UnusedBy(Command command) => unused.GetValueOrDefault(command) ?? [output, quiet, .. OfConnection];
 

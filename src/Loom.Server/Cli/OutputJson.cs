@@ -4,6 +4,7 @@ using Loom.Server.Cli.Cluster;
 using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Cli.Maps;
+using Loom.Server.Cli.Revert;
 using Loom.Server.Cli.Security;
 using Loom.Server.Cli.Shell;
 
@@ -27,8 +28,10 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(CompactOutput))]
 [JsonSerializable(typeof(ContextOutput))]
 [JsonSerializable(typeof(CountOutput))]
+[JsonSerializable(typeof(EraseOutput))]
 [JsonSerializable(typeof(DeleteOutput))]
 [JsonSerializable(typeof(DiffOutput))]
+[JsonSerializable(typeof(RevertOutput))]
 [JsonSerializable(typeof(DifferenceOutput))]
 [JsonSerializable(typeof(DoctorOutput))]
 [JsonSerializable(typeof(EventOutput))]

@@ -35,6 +35,8 @@ internal static class AutoCompactionText
                         text,
                         "a number of hours, or a duration of at least a second such as 30m"
                     );
+            case "revision" when !sources.IsGiven(Retention):
+                return (StoreOptionTable.AutoCompactionPeriod.Default, 0);
             case "revision":
                 // etcd takes a duration here, too, and reads its nanoseconds as revisions. No operator means that, so
                 // it is refused.

@@ -69,6 +69,9 @@ internal sealed record ServeSettings
 
     public LogLevel LogLevel { get; init; } = LogLevel.Information;
 
+    /// <summary>Whether each line of the log is a JSON object.</summary>
+    public bool LogsJson { get; init; }
+
     /// <summary>Stop when standard input ends: a node that a demo or test started must not outlive it.</summary>
     public bool ExitWithInput { get; init; }
 
@@ -148,6 +151,7 @@ internal sealed record ServeSettings
             SelfSignedYears = sources.Number<int>("self-signed-cert-validity"),
             SignedTokens = Tokens(sources),
             LogLevel = Level(sources),
+            LogsJson = sources.OneOf("log-format", "console", "json") == "json",
             ExitWithInput = sources.IsOn("exit-with-stdin"),
             RunsDemoWorker = sources.IsOn("demo-worker"),
             Warnings = sources.Warnings,

@@ -49,6 +49,7 @@ internal sealed class SettingSources
 
         sources.ReadVariables("LOOM_");
         sources.ReadVariables("ETCD_");
+        sources.CheckHeapLimit();
         if (sources.Find("config-file") is { Text.Length: > 0 } file)
         {
             sources.ReadFile(file.Text, readFile);
@@ -154,6 +155,16 @@ internal sealed class SettingSources
 
             // The last value wins, as in etcd.
             values[setting.Name] = new SettingValue(value, "--" + name);
+        }
+    }
+
+    /// <summary>The native runtime ignores such a limit in silence (findings/native-aot-hex-prefix.sh).</summary>
+    private void CheckHeapLimit()
+    {
+        const string Variable = "DOTNET_GCHeapHardLimit";
+        if (environment[Variable] is string limit && limit.StartsWith("0x", StringComparison.OrdinalIgnoreCase))
+        {
+            warnings.Add($"the native node ignores a heap limit that begins with 0x. Set {Variable}={limit[2..]}");
         }
     }
 

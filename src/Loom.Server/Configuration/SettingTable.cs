@@ -42,7 +42,7 @@ internal static class SettingTable
             AutoCompactionText.Retention,
             Text,
             Works,
-            "0",
+            "24h",
             "history to keep: hours or a duration such as 30m, or a number of revisions; 0: all"
         ),
         Setting.Of("backup-url", NodeOptionTable.BackupUrl),
@@ -90,6 +90,7 @@ internal static class SettingTable
         ),
         .. TracingSettings.Flags,
         new("log-level", Text, Works, "info", "debug, info, warn or error"),
+        new("log-format", Text, Works, "console", "console, or json for one object in each line"),
         new(
             "config-file",
             Text,
@@ -239,7 +240,6 @@ internal static class SettingTable
             "log-outputs",
             "log-package-levels",
             "log-rotation-config-json",
-            "log-format",
             "proxy",
             "proxy-failure-wait",
             "proxy-refresh-interval",

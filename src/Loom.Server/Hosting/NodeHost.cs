@@ -16,6 +16,9 @@ namespace Loom.Server.Hosting;
 /// </summary>
 internal sealed class NodeHost
 {
+    /// <summary>In UTC, as the commands print it and take it, so a line leads straight to <c>loom revert --at</c>.</summary>
+    private const string TimeInLog = "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
+
     /// <summary>
     /// A node that cannot close in this time is left as it is: its log survives that, as it survives kill -9. The parts
     /// of a stop share it.
@@ -439,7 +442,15 @@ internal sealed class NodeHost
 
         // A start that fails is told in one sentence by RunAsync.
         logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
-        if (output is JournalWriter)
+        if (settings.LogsJson)
+        {
+            logging.AddJsonConsole(console =>
+            {
+                console.TimestampFormat = TimeInLog;
+                console.UseUtcTimestamp = true;
+            });
+        }
+        else if (output is JournalWriter)
         {
             logging.AddSystemdConsole();
         }
@@ -448,7 +459,8 @@ internal sealed class NodeHost
             logging.AddSimpleConsole(console =>
             {
                 console.SingleLine = true;
-                console.TimestampFormat = "HH:mm:ss.fff ";
+                console.TimestampFormat = TimeInLog + " ";
+                console.UseUtcTimestamp = true;
                 console.ColorBehavior = Microsoft.Extensions.Logging.Console.LoggerColorBehavior.Disabled;
             });
         }

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.Snapshots;
@@ -18,11 +17,11 @@ internal sealed class AppliedState
 {
     private readonly StagedView staged;
     private readonly StateContent content;
-    private readonly TransientHistory transient = new();
     private readonly BatchHash hash = new();
     private readonly long epoch;
     private byte[] scratch = new byte[4096];
     private long compactRevision;
+    private long eraseRevision;
     private AlarmTable alarms;
     private PublishedAuth auth;
 
@@ -34,12 +33,16 @@ internal sealed class AppliedState
         auth = new PublishedAuth(users, Revision);
         content = from.Content;
         Leases = from.Leases;
+        eraseRevision = from.Header.State.EraseRevision;
+        Times = new RevisionTimes(from.Header.State.Times);
+        Times.Compact(compactRevision);
         staged = new StagedView(from.Index, from.Records, Leases) { Import = from.Header.State.Import };
         Generation = new(from.Index, from.Records, from.Header.State, content.Sums)
         {
             IsAwaited = isAwaited,
             LeaseShare = Leases.UsedShare,
         };
+        Generation.PublishHistory(content.History);
     }
 
     /// <summary>Index and records, and what is published of them. Any thread.</summary>
@@ -48,6 +51,8 @@ internal sealed class AppliedState
     public long Revision { get; private set; }
 
     public LeaseTable Leases { get; }
+
+    public RevisionTimes Times { get; }
 
     /// <summary>What the last entry changed.</summary>
     public WriteBatch Batch => staged.Batch;
@@ -66,8 +71,14 @@ internal sealed class AppliedState
             new MachineState(Revision, compactRevision, alarms, Leases.All(), auth.State, epoch)
             {
                 Import = staged.Import,
+                Times = Times.ToArray(),
+                EraseRevision = eraseRevision,
             }
         );
+
+    /// <inheritdoc cref="ExpiringVersions.RevisionThatDrops"/>
+    public long RevisionThatDrops(long bytes, long versions) =>
+        Math.Min(Revision, content.RevisionThatDrops(bytes, versions, Generation.Records.RecordOverheadBytes));
 
     /// <param name="entry">What is applied.</param>
     /// <param name="command">Its command. Null: its bytes are none, and every replica refuses them alike.</param>
@@ -75,6 +86,11 @@ internal sealed class AppliedState
     {
         Decision decision = Decide(entry, command);
         hash.Begin();
+        if (staged.Batch.Revision > Revision && command!.Date > 0)
+        {
+            Times.Add(staged.Batch.Revision, command.Date);
+        }
+
         Install();
         return new ApplyResult
         {
@@ -100,12 +116,13 @@ internal sealed class AppliedState
 #endif
             Generation.Index.Publish();
         Generation.Publish(Revision, alarms, auth, content.Sums, Leases);
-        Generation.TransientHistoryBytes = transient.Bytes;
+        Generation.PublishHistory(content.History);
         if (compactRevision != Generation.CompactRevision)
         {
             Generation.PublishCompaction(compactRevision);
         }
 
+        Generation.EraseRevision = eraseRevision;
         Generation.Import = staged.Import;
     }
 
@@ -165,9 +182,10 @@ internal sealed class AppliedState
         {
             compactRevision = revision;
             content.Compact(revision);
-            transient.Compact(revision);
+            Times.Compact(revision);
         }
 
+        eraseRevision = batch.Erases ? Math.Max(0, compactRevision) : eraseRevision;
         alarms = batch.Alarms ?? alarms;
         staged.Import = batch.SetsImport ? batch.Import : staged.Import;
         if (batch.Auth is { } changed)
@@ -199,11 +217,6 @@ internal sealed class AppliedState
         staged.Indexes.NoteChange(change.Key.Span);
         bool replaces = keys.TryGetNewest(change.Key.Span, out KeyHead old);
         content.Add(change.At, change.IsTombstone, mark, replaces ? old : null);
-        if (replaces && !old.IsDeleted && (old.Mark.HasLease || Backlog.HasKey(change.Key.Span)))
-        {
-            transient.Add(change.At.Main, old.Mark.Bytes + Generation.Records.RecordOverheadBytes);
-        }
-
         if (change.IsTombstone && staged.Batch.SetsImport)
         {
             keys.AddTombstone(change.Key.Span, change.At, mark);

@@ -135,6 +135,24 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
     }
 
+    /// <summary>Reads the times of the revisions under the applier's lock, from any thread. The delegate must not keep the table.</summary>
+    public T ReadTimes<T>(Func<RevisionTimes, T> read)
+    {
+        using (writer.Enter())
+        {
+            return read(applied.Times);
+        }
+    }
+
+    /// <inheritdoc cref="ExpiringVersions.RevisionThatDrops"/>
+    public long RevisionThatDrops(long bytes, long versions)
+    {
+        using (writer.Enter())
+        {
+            return applied.RevisionThatDrops(bytes, versions);
+        }
+    }
+
     bool ILeaseKeys.MayUse(long lease, string user, PermissionRanges ranges) =>
         ReadLeases((leases, _) => leases.MayUse(lease, user, ranges));
 
@@ -258,6 +276,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         return Records.TryReserve(bytes, largest, out obstacle) && HasDecidingRecords(payloads, out obstacle);
     }
 
+    /// <summary>Where the records are kept.</summary>
+    public IRecordDirectory Directory => directory;
+
     public long FindCheckpoint() => directory.FindCheckpoint();
 
     public bool LacksData { get; private set; }
@@ -367,6 +388,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
             Audit?.Jump(installation.At.Index, GapReason.Snapshot);
         }
+
+        Current.InstalledCompactRevision = next.Header.State.CompactRevision;
 
         // A reader that is still in the old state finds it closed, and reads again in the new one.
         old.Records.Dispose();

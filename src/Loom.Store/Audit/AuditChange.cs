@@ -95,7 +95,7 @@ internal readonly record struct AuditChange(
             PutCommand => ("put", []),
             DeleteCommand => ("delete", []),
             TransactionCommand => ("txn", []),
-            CompactCommand compact => ("compact", [("revision", Number(compact.Revision))]),
+            CompactCommand compact => (compact.Erases ? "erase" : "compact", [("revision", Number(compact.Revision))]),
             LeaseGrantCommand grant => ("lease-grant", [Leases(batch), ("seconds", Number(grant.Seconds))]),
             LeaseRevokeCommand => ("lease-revoke", [Leases(batch)]),
             LeaseExpireCommand => ("lease-expire", [Leases(batch)]),

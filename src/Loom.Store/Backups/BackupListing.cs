@@ -5,6 +5,12 @@ namespace Loom.Store.Backups;
 /// <summary>Finds the backups in a storage, for people.</summary>
 internal static class BackupListing
 {
+    /// <summary>Half of what a restore adds to the revision by default.</summary>
+    private const long SuccessorGap = 500_000_000;
+
+    /// <summary>A restored cluster that has been silent for this long, while the old one wrote on, was only a trial.</summary>
+    private static readonly TimeSpan SuccessorSilence = TimeSpan.FromDays(1);
+
     /// <summary>Oldest first. The keys tell what an encrypted backup holds that has a name of its own.</summary>
     public static async Task<List<LoomBackupFile>> OfAsync(
         GuardedStorage storage,
@@ -74,7 +80,7 @@ internal static class BackupListing
     /// </summary>
     public static LoomBackupFile? Newest(IReadOnlyList<LoomBackupFile> files)
     {
-        if (Highest(files, files.MaxBy(file => file.Time)) is not { } highest)
+        if (Highest(files, OfLatestCluster(files)) is not { } highest)
         {
             return null;
         }
@@ -100,7 +106,30 @@ internal static class BackupListing
     public static string? Doubt(IReadOnlyList<LoomBackupFile> files, LoomBackupFile newest) =>
         Highest(files, newest) is { } highest && highest.Revision > newest.Revision
             ? $"{highest.Path} is older, and has a higher revision. So the members went back to older copies of their disks, or their date was wrong. In the second case, restore that file"
-            : null;
+        : files.MaxBy(file => file.Time) is { } last && last.ClusterId != newest.ClusterId
+            ? $"{last.Path} is newer, and is of a cluster that a restore seems to have replaced. If that restore was only a trial, restore that file"
+        : null;
+
+    /// <summary>
+    /// Returns a backup of the cluster that wrote last, or of its successor. The members of a replaced cluster may come back
+    /// and write more backups (H4). A successor is known by its revision, which a restore has raised far above the old one.
+    /// </summary>
+    private static LoomBackupFile? OfLatestCluster(IReadOnlyList<LoomBackupFile> files)
+    {
+        if (files.MaxBy(file => file.Time) is not { } last)
+        {
+            return null;
+        }
+
+        DateTimeOffset began = files.Where(file => file.ClusterId == last.ClusterId).Min(file => file.Time);
+        IEnumerable<LoomBackupFile> successors = files
+            .GroupBy(file => file.ClusterId)
+            .Where(cluster => cluster.Key != last.ClusterId && cluster.Min(file => file.Time) > began)
+            .SelectMany(cluster => cluster)
+            .Where(file => file.Revision?.Number - last.Revision?.Number >= SuccessorGap)
+            .Where(file => last.Time - file.Time < SuccessorSilence);
+        return successors.MaxBy(file => file.Time) ?? last;
+    }
 
     private static LoomBackupFile? Highest(IReadOnlyList<LoomBackupFile> files, LoomBackupFile? sibling) =>
         files.Where(file => file.ClusterId == sibling!.ClusterId).MaxBy(file => (file.Revision?.Number, file.Time));

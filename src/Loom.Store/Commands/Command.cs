@@ -43,6 +43,12 @@ internal abstract record Command(CommandKind Kind)
 
     /// <summary>On whose behalf; null: the cluster's own, or the embedding process's, which has every right.</summary>
     public Caller? Caller { get; init; }
+
+    /// <summary>
+    /// The agreed date at which it was proposed, in milliseconds since 1970, or 0 if its proposer knew none. Only a command
+    /// that was read from the log has it (T7).
+    /// </summary>
+    public long Date { get; set; }
 }
 
 internal sealed record PutCommand(PutOperation Put) : Command(CommandKind.Put);
@@ -54,7 +60,11 @@ internal sealed record TransactionCommand(Transaction Transaction) : Command(Com
 /// <summary>Any command but a put, a delete or a transaction. It holds no operation on keys, and returns no pairs.</summary>
 internal abstract record ControlCommand(CommandKind Kind) : Command(Kind);
 
-internal sealed record CompactCommand(long Revision) : ControlCommand(CommandKind.Compact);
+internal sealed record CompactCommand(long Revision) : ControlCommand(CommandKind.Compact)
+{
+    /// <summary>Each replica then also removes all that is compacted from its files (S11).</summary>
+    public bool Erases { get; init; }
+}
 
 /// <summary>Grants a lease, which its caller owns. The id is the proposer's choice; the time to live has its least already.</summary>
 internal sealed record LeaseGrantCommand(long Id, long Seconds, LeaseTraits Traits = LeaseTraits.None)

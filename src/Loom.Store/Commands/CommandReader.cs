@@ -26,7 +26,8 @@ internal static class CommandReader
         try
         {
             MessagePackReader reader = new(payload);
-            Expect(ref reader, 3, "command");
+            bool hasDate = reader.CreatePeekReader().ReadArrayHeader() == 4;
+            Expect(ref reader, hasDate ? 4 : 3, "command");
             int format = reader.ReadInt32();
             Command command = (format & ~CommandWriter.ReadsValuesFlag) switch
             {
@@ -37,6 +38,7 @@ internal static class CommandReader
                     isUnknownVersion: true
                 ),
             };
+            command.Date = hasDate ? ReadDate(ref reader) : 0;
             return reader.End ? command : throw new CommandFormatException("Bytes follow the command.");
         }
         catch (Exception exception) when (exception is not (CommandFormatException or OutOfMemoryException))
@@ -44,6 +46,11 @@ internal static class CommandReader
             throw new CommandFormatException("Not a command: " + exception.Message, inner: exception);
         }
     }
+
+    private static long ReadDate(ref MessagePackReader reader) =>
+        reader.ReadInt64() is > 0 and var date && date <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            ? date
+            : throw new CommandFormatException("The date of the command is out of range.");
 
     private static Command ReadOfCaller(ref MessagePackReader reader, ReadOnlyMemory<byte> payload)
     {
@@ -69,8 +76,7 @@ internal static class CommandReader
                 int room = payload.Length / LeastElementBytes;
                 return new TransactionCommand(ReadTransaction(ref reader, OperationLimits.MaxNesting, ref room));
             case (int)CommandKind.Compact:
-                Expect(ref reader, 1, "compact");
-                return new CompactCommand(reader.ReadInt64());
+                return ReadCompact(ref reader);
             case (int)CommandKind.LeaseGrant:
                 return ReadGrant(ref reader);
             case (int)CommandKind.LeaseRevoke:
@@ -94,6 +100,13 @@ internal static class CommandReader
         }
     }
 
+    private static CompactCommand ReadCompact(ref MessagePackReader reader)
+    {
+        bool hasFlags = reader.CreatePeekReader().ReadArrayHeader() == 2;
+        Expect(ref reader, hasFlags ? 2 : 1, "compact");
+        return new CompactCommand(reader.ReadInt64()) { Erases = hasFlags && ReadFlags(ref reader, 1) == 1 };
+    }
+
     private static LeaseGrantCommand ReadGrant(ref MessagePackReader reader)
     {
         bool hasTraits = reader.CreatePeekReader().ReadArrayHeader() == 3;
@@ -110,7 +123,7 @@ internal static class CommandReader
         Expect(ref reader, 3, "alarm");
         int flags = ReadFlags(ref reader, 3);
         byte kind = reader.ReadByte();
-        return kind is >= (byte)AlarmKind.NoSpace and <= (byte)AlarmKind.LowDisk
+        return kind is >= (byte)AlarmKind.NoSpace and <= (byte)AlarmKind.LostWrites
             ? new AlarmCommand(
                 (flags & 1) != 0,
                 new Alarm((AlarmKind)kind, new MemberId(reader.ReadUInt64()), (flags & 2) != 0)

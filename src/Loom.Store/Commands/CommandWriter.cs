@@ -10,6 +10,7 @@ namespace Loom.Store.Commands;
 /// payload     = [ format:1, kind, body ]                         the cluster's own, or the embedding process's
 ///             | [ format:2, kind, [ user, auth revision, body ] ]   a caller's
 ///                                                                format + 16: it reads values
+///                                                                it may have a fourth field: its date, always as uint64
 /// put         = [ flags, key, value, lease ]                     flags: 1 previous pair, 2 ignore value, 4 ignore lease, 8 adds
 ///                                                                it may have a fifth field: indexed values
 /// delete      = [ flags, start, end ]                            flags: 1 previous pairs
@@ -36,16 +37,21 @@ internal static class CommandWriter
     /// <summary>Added to the format if the outcome depends on stored values. So the applier sees that without decoding.</summary>
     public const int ReadsValuesFlag = 16;
 
+    /// <summary>What a date adds to a payload.</summary>
+    public const int DateBytes = 9;
+
     /// <summary>A thread keeps no larger buffer for its next command.</summary>
     private const int MaxKeptBytes = 64 << 10;
 
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? kept;
 
-    public static byte[] Encode(Command command) => Write(command).ToArray();
+    public static byte[] Encode(Command command) => Write(command, command.Date).ToArray();
 
     /// <summary>The bytes are valid until this thread writes another command.</summary>
-    public static ReadOnlySpan<byte> Write(Command command)
+    /// <param name="command">What to write.</param>
+    /// <param name="date">Its <see cref="Command.Date"/>.</param>
+    public static ReadOnlySpan<byte> Write(Command command, long date = 0)
     {
         // Taken away while it is used: a list of operations is the caller's code, and may write, too.
         ArrayBufferWriter<byte> buffer = kept ?? new();
@@ -53,7 +59,7 @@ internal static class CommandWriter
         buffer.ResetWrittenCount();
         _ = buffer.GetSpan(EstimateBytes(command));
         MessagePackWriter writer = new(buffer);
-        writer.WriteArrayHeader(3);
+        writer.WriteArrayHeader(date > 0 ? 4 : 3);
         writer.Write(
             (command.Caller is null ? Format : FormatWithCaller) | (ReadsValues(command) ? ReadsValuesFlag : 0)
         );
@@ -66,6 +72,11 @@ internal static class CommandWriter
         }
 
         WriteBody(ref writer, command);
+        if (date > 0)
+        {
+            writer.WriteUInt64((ulong)date);
+        }
+
         writer.Flush();
         kept = buffer.Capacity <= MaxKeptBytes ? buffer : null;
         return buffer.WrittenSpan;
@@ -137,8 +148,13 @@ internal static class CommandWriter
                 Write(ref writer, transaction.Transaction, isOutermost: true);
                 break;
             case CompactCommand compact:
-                writer.WriteArrayHeader(1);
+                writer.WriteArrayHeader(compact.Erases ? 2 : 1);
                 writer.Write(compact.Revision);
+                if (compact.Erases)
+                {
+                    writer.Write(1);
+                }
+
                 break;
             case LeaseGrantCommand grant:
                 writer.WriteArrayHeader(grant.Traits == LeaseTraits.None ? 2 : 3);
@@ -178,7 +194,7 @@ internal static class CommandWriter
     }
 
     private static int EstimateBytes(Command command) =>
-        command is PutCommand put ? put.Put.Key.Length + put.Put.Value.Length + 40
+        command is PutCommand put ? put.Put.Key.Length + put.Put.Value.Length + 40 + DateBytes
         : command is ImportRecords step ? ImportStepCodec.EstimateBytes(step)
         : 256;
 

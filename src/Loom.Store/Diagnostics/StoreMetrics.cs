@@ -85,6 +85,12 @@ internal sealed class StoreMetrics : IDisposable
             "Bytes of the state: keys, values, history.",
             "By"
         );
+        meter.Gauge(
+            "loom.store.size_live",
+            () => status().LiveBytes,
+            "Bytes of keys and their present values. The history, which gives way to the quota, is left out.",
+            "By"
+        );
         meter.Gauge("loom.store.quota", () => status().QuotaBytes, "Most bytes of state; 0: no limit.", "By");
         meter.Gauge(
             "loom.store.disk_free",

@@ -77,6 +77,9 @@ internal sealed class EventKeeper : IAsyncDisposable
             revision.Number
         );
 
+    public bool HasGivenBackupSince(DateTimeOffset time) =>
+        journal.Since(time).Exists(kept => kept.Id == JournalEvents.BackupOpened);
+
     public async ValueTask DisposeAsync()
     {
         Cluster.Dispose();

@@ -85,10 +85,12 @@ internal sealed class MemberInspector : IDisposable
         root.Time = DateTimeOffset.UtcNow;
         root.LacksDate = !StoreTime.IsAgreed(replica.Time);
         root.ObserverClocks = ObserverClockReport.Of(status.Raft.ObserverClocks);
+        root.IsDiskStalled = status.Raft is { Stall: not null, Wait.Cause: Raft.Model.StallCause.Disk };
         root.ApplyLacksValue = status.Raft.ApplyLacksData;
         root.NewerObservers = status.Raft.NewerObservers;
         root.CheckpointIndex = status.Raft.CheckpointIndex;
         root.Versions = status.VersionCount;
+        root.HistoryBytes = replica.Machine.Current.HistoryBytes;
         root.Leases = replica.Machine.Current.Leases;
         root.LeaseShare = replica.Machine.Current.LeaseShare;
         root.DiffersAt = Math.Max(status.Raft.QuarantinedAt, status.Raft.StatesDifferAt);
@@ -98,6 +100,10 @@ internal sealed class MemberInspector : IDisposable
         (DateTimeOffset Began, long Keys)? backup = replica.LastBackup();
         (root.LastBackup, root.IsLastBackupEmpty) = (backup?.Began, backup?.Keys == 0);
         root.BackupProblem = replica.BackupProblem();
+        root.GaveBackup = replica.Events?.HasGivenBackupSince(DateTimeOffset.UtcNow.AddDays(-7)) == true;
+        root.TopWriter = replica.Observer?.Writers.Top() is { MayFlood: true } top ? top : null;
+        long erase = replica.Machine.Current.EraseRevision;
+        root.PendingErase = erase > replica.ErasedRevision ? erase : 0;
         return ReportJson.Write(Report(status) with { Root = root });
     }
 

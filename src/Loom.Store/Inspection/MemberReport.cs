@@ -111,6 +111,12 @@ internal sealed record MemberReport
     /// <summary>What keeps it from forming a cluster, or from taking part in one.</summary>
     public string? Problem { get; set; }
 
+    /// <summary>Why writes through it do not complete: its disk, its link or the quorum. It is null while they do.</summary>
+    public string? Stall { get; set; }
+
+    /// <summary>It lacks the present value of a key, and has found no copy.</summary>
+    public bool HasLostValues { get; set; }
+
     /// <summary>Why it refuses puts for the sake of disks.</summary>
     public string? SpaceRefusal { get; set; }
 
@@ -151,7 +157,7 @@ internal sealed record MemberReport
 internal sealed record CopyReport(long Bytes, long EstimatedBytes);
 
 /// <summary>An active alarm.</summary>
-/// <param name="Kind">NOSPACE, CORRUPT or LOWDISK.</param>
+/// <param name="Kind">NOSPACE, CORRUPT, LOWDISK or LOSTWRITES.</param>
 /// <param name="MemberId">The member that it names.</param>
 /// <param name="Automatic">The member raised it, and it clears itself. Any other stays until a call disarms it.</param>
 internal sealed record ClusterAlarm(string Kind, ulong MemberId, bool Automatic = false);

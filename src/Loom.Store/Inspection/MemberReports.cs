@@ -50,6 +50,8 @@ internal static class MemberReports
             Copy = raft.Snapshot is { } copy ? new CopyReport(copy.ReceivedBytes, copy.EstimatedTotalBytes) : null,
             Failure = raft.Failure,
             Problem = raft.Problem,
+            Stall = raft.Stall,
+            HasLostValues = status.Damage.NamesOf(isHistory: false) is not null,
             SpaceRefusal = status.LowDiskReason,
             Warnings = [.. status.Warnings, .. port?.Warnings ?? []],
             Alarms = [.. status.Alarms.Select(Describe)],

@@ -14,6 +14,9 @@ internal sealed record RootReport
     /// <summary>Of keys, with their history.</summary>
     public long Versions { get; set; }
 
+    /// <summary>How many of the bytes in use are history, which gives way to the quota by itself.</summary>
+    public long HistoryBytes { get; set; }
+
     public int Leases { get; set; }
 
     /// <summary>How much of the limit of leases is used. At 1, puts with a time to live are refused.</summary>
@@ -47,10 +50,22 @@ internal sealed record RootReport
 
     public double FlushMilliseconds { get; set; }
 
+    /// <summary>The member's stall is one of its own disk, so it is worth naming also while there is no leader.</summary>
+    public bool IsDiskStalled { get; set; }
+
     public ProcessReport Process { get; set; } = new();
 
     /// <summary>Of the last minute.</summary>
     public LoadReport Load { get; set; }
+
+    /// <summary>The source of most writes through this member, if it sends 1,000 a second or more. Otherwise it is null.</summary>
+    public Tracing.WriterReport? TopWriter { get; set; }
+
+    /// <summary>The revision that the cluster has asked to erase, while this member has not finished. Otherwise it is 0.</summary>
+    public long PendingErase { get; set; }
+
+    /// <summary>A caller has read a backup from this member in the last week, as a script of the operator would.</summary>
+    public bool GaveBackup { get; set; }
 
     /// <summary>One for each other member.</summary>
     public IReadOnlyList<LinkReport> Links { get; set; } = [];

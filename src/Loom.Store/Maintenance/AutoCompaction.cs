@@ -1,69 +1,58 @@
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Decides which revision to compact at, by age or by count, as etcd does. Every member keeps the samples, so that a
-/// new leader goes on where the old one stopped. Only the leader proposes.
-/// By age: the newest revision that is at least the period old. The first time is after one period, then every period
-/// or hour, whichever is less.
-/// By count: every five minutes, all but the newest so many revisions. It comes sooner when 100,000 more than these
-/// have come together. Two million revisions that are dropped at once hold up the clients that write meanwhile. They
-/// also take disk and memory until then.
-/// A pure function of the times handed in (T1): monotonic, in milliseconds.
+/// Decides at which revision the leader compacts, as the setting "history" says. The ages come from the replicated state
+/// (T7), so neither a restart nor a new leader delays it.
 /// </summary>
-/// <param name="period">Keep this much history; zero: not by age.</param>
-/// <param name="revisions">Keep so many revisions; 0: not by count.</param>
-internal sealed class AutoCompaction(TimeSpan period, long revisions)
+/// <remarks>
+/// By age, it waits until the history is a tenth older than its period, or an hour. By count, it drops all but the newest
+/// revisions every five minutes, and sooner when 100,000 more have come together. Millions that are dropped at once would
+/// hold up the clients that write meanwhile.
+/// </remarks>
+internal sealed class AutoCompaction
 {
-    private const long RevisionInterval = 5 * 60_000;
-    private const long LongestInterval = 60 * 60_000;
-    private const int SamplesPerInterval = 10;
+    private const long CountIntervalMilliseconds = 5 * 60_000;
+    private const long LongestSlackMilliseconds = 60 * 60_000;
+    private const long LeastSlackMilliseconds = 1000;
     private const long MostBeyond = 100_000;
 
-    private readonly long keep = (long)period.TotalMilliseconds;
-    private readonly RevisionAges ages = new(
-        (long)period.TotalMilliseconds,
-        PauseOf(IntervalOf((long)period.TotalMilliseconds))
-    );
-    private long doneAt = long.MinValue;
-    private long triedAt = long.MinValue;
-    private bool compactedOnce;
+    private long? triedAt;
 
-    public (TimeSpan Period, long Revisions) Kept { get; } = (period, revisions);
-
-    public bool IsOn => keep > 0 || revisions > 0;
-
-    private long Interval => IntervalOf(keep);
-
-    /// <summary>Between two tries, and between two samples.</summary>
-    private long Pause => PauseOf(Interval);
-
-    /// <summary>
-    /// The revision to compact at now, or 0. Say <see cref="Done"/> when it is; otherwise it is asked for again a tenth
-    /// of the interval later.
-    /// </summary>
-    public long Tick(long now, bool leads, long revision, long compacted)
+    /// <summary>Returns the revision to compact at now, or 0.</summary>
+    /// <param name="now">Monotonic milliseconds.</param>
+    /// <param name="kept">The setting.</param>
+    /// <param name="revision">The newest revision.</param>
+    /// <param name="compacted">The oldest one.</param>
+    /// <param name="revisionOfAge">Gives the newest revision that is at least so many milliseconds old, or 0.</param>
+    public long Tick(
+        long now,
+        (TimeSpan Period, long Revisions) kept,
+        long revision,
+        long compacted,
+        Func<long, long> revisionOfAge
+    )
     {
-        if (!IsOn)
+        long period = (long)kept.Period.TotalMilliseconds;
+        long slack =
+            period > 0
+                ? Math.Clamp(period / 10, LeastSlackMilliseconds, LongestSlackMilliseconds)
+                : CountIntervalMilliseconds;
+        long oldest = Math.Max(0, compacted);
+        bool isFarBeyond = kept.Revisions > 0 && revision - kept.Revisions - oldest >= MostBeyond;
+
+        // A try that has failed, or that a subscription has held back, is repeated after a pause.
+        long pause = period > 0 || isFarBeyond ? slack / 10 : slack;
+        if ((period == 0 && kept.Revisions == 0) || now - triedAt < pause)
         {
             return 0;
         }
 
-        if (doneAt == long.MinValue)
-        {
-            doneAt = now;
-        }
-
-        ages.Sample(now, revision);
-        long wait = keep > 0 && !compactedOnce ? keep : Interval;
-        bool isDue =
-            now - doneAt >= wait || (revisions > 0 && revision - revisions - Math.Max(0, compacted) >= MostBeyond);
-        if (!leads || !isDue || (triedAt != long.MinValue && now - triedAt < Pause))
-        {
-            return 0;
-        }
-
-        long target = keep > 0 ? ages.Newest(now) : revision - revisions;
-        if (target <= Math.Max(0, compacted))
+        bool isDue = isFarBeyond || revisionOfAge(period + slack) > oldest;
+        long target =
+            !isDue ? 0
+            : period > 0 ? revisionOfAge(period)
+            : revision - kept.Revisions;
+        if (target <= oldest)
         {
             return 0;
         }
@@ -71,16 +60,4 @@ internal sealed class AutoCompaction(TimeSpan period, long revisions)
         triedAt = now;
         return target;
     }
-
-    /// <summary>The history is compacted, by this member or by another caller.</summary>
-    public void Done(long now)
-    {
-        doneAt = now;
-        triedAt = long.MinValue;
-        compactedOnce = true;
-    }
-
-    private static long IntervalOf(long keep) => keep > 0 ? Math.Min(keep, LongestInterval) : RevisionInterval;
-
-    private static long PauseOf(long interval) => Math.Max(1, interval / SamplesPerInterval);
 }

@@ -22,6 +22,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
     private const long QuietMilliseconds = 3000;
     private const long RetryMilliseconds = 1000;
+    private const int MaxRoomSteps = 8;
 
     private readonly IRaftNode node;
     private readonly LoomStateMachine machine;
@@ -32,18 +33,20 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private readonly ILogger log;
     private readonly SpaceTask space;
     private readonly LiveSettings settings;
-    private readonly QuotaHistory history;
+    private readonly HistoryRoom history;
+    private readonly AutoCompaction compaction = new();
+    private readonly Func<long> date;
     private readonly LeaseExpiry leases;
     private readonly LeaseWarning leaseWarning;
     private readonly TokenTask tokens;
     private readonly OfferTask offers;
+    private readonly Erasure erasure;
     private readonly Lock gate = new();
     private readonly CancellationTokenSource closing = new();
 
     // Still asked for by calls that are under way when this has ended.
     private readonly CancellationToken ending;
     private readonly Task looking;
-    private AutoCompaction compaction = new(TimeSpan.Zero, 0);
     private Task spacing = Task.CompletedTask;
     private Task compacting = Task.CompletedTask;
     private Task raising = Task.CompletedTask;
@@ -62,6 +65,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     /// <param name="propose">Proposes a command, past the checks that these tasks feed.</param>
     /// <param name="subscriptions">Reads the subscriptions, which may hold history back.</param>
     /// <param name="freeBytes">Free bytes of the data directory's file system; null: there is none.</param>
+    /// <param name="date">The agreed date in milliseconds since 1970, or 0 while it is not known.</param>
     /// <param name="time">The host's clock.</param>
     /// <param name="log">Each change of what is refused, once.</param>
     public MaintenanceLoop(
@@ -71,6 +75,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
         Func<IReadOnlyList<SubscriptionReport>> subscriptions,
         Func<long>? freeBytes,
+        Func<long> date,
         TimeProvider time,
         ILogger log
     )
@@ -80,15 +85,17 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         this.propose = propose;
         this.subscriptions = subscriptions;
         this.freeBytes = freeBytes;
+        this.date = date;
         this.time = time;
         this.log = log;
         settings = new LiveSettings(node, options, log);
         space = new SpaceTask(QuotaBytes, freeBytes is null ? 0 : options.MinFreeDiskBytes);
-        history = new QuotaHistory(machine, settings, propose, CatchUpAsync, log);
+        history = new HistoryRoom(machine, settings, propose, CatchUpAsync, date, log);
         leases = new LeaseExpiry(machine, options.HeartbeatInterval, propose, log);
         leaseWarning = new LeaseWarning(log);
         tokens = new TokenTask(machine, options.AuthTokenTimeToLive, propose, CatchUpAsync, log);
         offers = new OfferTask(node, machine);
+        erasure = new Erasure(node, machine, log);
         Notes = new AuditNotes(node, propose, time);
         ending = closing.Token;
 
@@ -109,6 +116,12 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     /// <summary>Why puts are refused on this member for the sake of disks, or null. Any thread.</summary>
     public string? Refusal => refusal;
 
+    /// <inheritdoc cref="HistoryRoom.LacksMemory"/>
+    public bool LacksMemory => history.LacksMemory;
+
+    /// <inheritdoc cref="Erasure.ErasedRevision"/>
+    public long ErasedRevision => erasure.ErasedRevision;
+
     /// <summary>Cluster time as well as this member can tell it, ns. Any thread.</summary>
     public long ClusterTime => leases.ClusterTime(Now, node.Status);
 
@@ -120,10 +133,10 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     /// </summary>
     public async ValueTask<bool> MakeRoomAsync(long cost)
     {
-        await history.MakeRoomAsync(cost, dropsYoung: false, ending).ConfigureAwait(false);
-        if (!FitsQuota(cost))
+        // A step that is under way may be for a smaller write, and other writes may take its room.
+        for (int steps = 0; steps < MaxRoomSteps && !FitsQuota(cost); steps++)
         {
-            await history.MakeRoomAsync(cost, dropsYoung: true, ending).ConfigureAwait(false);
+            await history.MakeRoomAsync(cost, ending).ConfigureAwait(false);
         }
 
         return FitsQuota(cost);
@@ -232,9 +245,11 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         FollowSettings(raft.MemberId);
         Notes.Tick(raft, stop);
         offers.Tick(now, raft, stop);
+        erasure.Tick();
+        machine.Records.CheckFiles();
         StateGeneration state = machine.Current;
         bool leads = raft.Leader == raft.MemberId && !raft.NoQuorum;
-        history.Tick(now, leads, stop);
+        history.Tick(raft, leads, stop);
         CheckSpace(now, raft, state, leads, stop);
         leases.Tick(now, raft, leads, stop);
         leaseWarning.Tick(now, state);
@@ -250,30 +265,34 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             accusing = AccuseAsync(raft, stop);
         }
 
-        if (
-            compacting.IsCompleted
-            && compaction.Tick(now, leads, state.Revision, state.CompactRevision) is > 0 and long revision
-        )
+        if (leads && compacting.IsCompleted)
         {
-            long allowed = HistoryHolds.Limit(revision, subscriptions(), state.Sizes.InUseBytes, QuotaBytes);
-            if (allowed > Math.Max(0, state.CompactRevision))
-            {
-                compacting = CompactAsync(allowed, isHeldBack: allowed < revision, stop);
-            }
+            CompactIfDue(now, state, stop);
         }
     }
+
+    private void CompactIfDue(long now, StateGeneration state, CancellationToken stop)
+    {
+        (TimeSpan, long) kept = (settings.Now.AutoCompactionPeriod, settings.Now.AutoCompactionRevisions);
+        if (compaction.Tick(now, kept, state.Revision, state.CompactRevision, RevisionOfAge) is > 0 and long revision)
+        {
+            // Subscriptions hold back the history that they still need. HistoryRoom waits for none, so none makes a write fail.
+            long allowed = subscriptions()
+                .Where(one => one.HoldsHistory)
+                .Select(one => one.Revision)
+                .Append(revision)
+                .Min();
+            compacting = allowed > Math.Max(0, state.CompactRevision) ? CompactAsync(allowed, stop) : compacting;
+        }
+    }
+
+    private long RevisionOfAge(long milliseconds) =>
+        machine.ReadTimes(times => times.RevisionAt(date() - milliseconds));
 
     private void FollowSettings(MemberId self)
     {
         settings.Compare(self);
-        LoomOptions options = settings.Now;
-        space.QuotaBytes = options.EffectiveQuotaBytes;
-
-        // The ages of the revisions begin anew, as after a restart. So a change never drops younger history than it says.
-        if (compaction.Kept != (options.AutoCompactionPeriod, options.AutoCompactionRevisions))
-        {
-            compaction = new AutoCompaction(options.AutoCompactionPeriod, options.AutoCompactionRevisions);
-        }
+        space.QuotaBytes = QuotaBytes;
     }
 
     private void CheckSpace(long now, RaftNodeStatus raft, StateGeneration state, bool leads, CancellationToken stop)
@@ -390,15 +409,14 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         {
             log.LogCritical(
                 StoreEvents.NoMajorityAgrees,
-                "The members' data differs at entry {Index}, and no majority agrees: the alarm CORRUPT stops all writes. Compare the members with: loom doctor --hashes. One at a time, delete the data directory of a wrong member and start it again. Then: loom alarm disarm",
+                "The members' data differs at entry {Index}, and no majority agrees: the alarm CORRUPT stops all writes. Compare the members with: loom doctor --hashes. One at a time, move the data directory of a wrong member aside, and start it again. Then: loom alarm disarm",
                 raft.StatesDifferAt
             );
         }
     }
 
-    private async Task CompactAsync(long revision, bool isHeldBack, CancellationToken stop)
+    private async Task CompactAsync(long revision, CancellationToken stop)
     {
-        AutoCompaction asking = compaction;
         bool refused = false;
         bool done = await TryAsync(async () =>
             {
@@ -413,12 +431,6 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
                 }
             })
             .ConfigureAwait(false);
-
-        // A compaction that was held back stays due, so the rest goes soon after the hold has ended.
-        if (done && !isHeldBack)
-        {
-            asking.Done(Now);
-        }
 
         if (done && !refused)
         {

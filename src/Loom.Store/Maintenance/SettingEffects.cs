@@ -18,6 +18,7 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
 
     public string Of(SharedSetting setting) =>
         setting == SharedSetting.ReadLeases ? ReadLeases()
+        : setting == SharedSetting.ReadLeaseFloor ? ReadLeaseFloor()
         : setting == SharedSetting.Goal ? Goal()
         : setting == SharedSetting.Level
             ? $"The cluster uses the features of level {after.FeatureLevel}. {NodeErrors.NoWayBack}"
@@ -35,6 +36,18 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
     // The leader itself must have missed the standby for twice the failover delay (E15).
     private TimeSpan TimeToRemoval =>
         new(Math.Max(then.AutopilotRemovalDelay.Ticks, 2 * then.AutopilotFailoverDelay.Ticks));
+
+    private string ReadLeaseFloor()
+    {
+        TimeSpan floor = Raft.Model.ClusterSettings.ReadLeaseFloorOf(after);
+        TimeSpan longest = after.ReadLeaseDuration;
+        TimeSpan least = floor < longest ? floor : longest;
+        string limit =
+            floor > longest ? $" For longer leases, run: loom config set read-leases {GoDuration.Write(floor)}" : "";
+        return floor == TimeSpan.Zero ? "Read leases are as short as the links allow."
+            : longest == TimeSpan.Zero ? "It has no effect while read-leases is off."
+            : $"Read leases last {GoDuration.Write(least)} or more, so they survive a pause of a clock of {GoDuration.Write(least / 5)}. A dead leader is replaced up to that duration later.{limit}";
+    }
 
     private string RemovalDelay() =>
         then.AutopilotRemovalDelay == TimeSpan.Zero ? "Dead standbys stay until you remove them."
@@ -71,15 +84,14 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
     {
         long used = before.SizeInUseBytes;
         (string clear, string left) = (OptionText.Size(SpaceTask.ClearBelow(quota)), OptionText.Size(quota - used));
-        string dropped =
-            $"History older than {QuotaHistory.KeptMilliseconds / 60_000} minutes is dropped for good. Younger history may go too, if queues or leases have left much of it.";
+        const string Dropped = "The oldest history is dropped for good, as far as writes need its room.";
         string follows =
             quota == 0 ? "Only the disks and the memory limit it."
-            : used >= quota ? $"That fills the quota. {dropped} Puts are refused until the state is below {clear}."
+            : used >= quota ? $"That fills the quota. {Dropped} Puts are refused until the state is below {clear}."
             : used < SpaceTask.ClearBelow(quota) ? $"It may grow by {left}."
             : before.Alarms.Any(alarm => alarm.Kind == AlarmKind.NoSpace)
-                ? $"That is near the quota. {dropped} Puts stay refused until the state is below {clear}."
-            : $"That is near the quota. {dropped} Puts are refused after {left} more.";
+                ? $"That is near the quota. {Dropped} Puts stay refused until the state is below {clear}."
+            : $"That is near the quota. {Dropped} Puts are refused after {left} more.";
         return $"The state has {OptionText.Size(used)}. {follows}";
     }
 
@@ -88,7 +100,7 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
         if (then.AutoCompactionPeriod > TimeSpan.Zero)
         {
             string period = GoDuration.Write(then.AutoCompactionPeriod);
-            return $"History older than {period} is compacted for good. After about {period}, that is all history before the present revision {before.Revision.Number}. {Compacted}";
+            return $"History older than {period} is compacted for good, beginning at once. {Compacted}";
         }
 
         long kept = then.AutoCompactionRevisions;

@@ -244,9 +244,9 @@ public sealed class LoomOptions
     public long AuditRetentionBytes { get; set; }
 
     /// <summary>
-    /// Compacts history older than this by itself, as etcd's <c>--auto-compaction-mode periodic</c>. 0: never, and then
-    /// memory grows with every write. While it is not set and <see cref="AutoCompactionRevisions"/> is, it reads as 0.
-    /// Default 1 h; 0, or at least 1 s. It is the first value of the setting "history".
+    /// Compacts history older than this by itself, as etcd's <c>--auto-compaction-mode periodic</c>. 0: never by age.
+    /// In any case, the oldest history gives way before the quota or the memory runs out. While it is not set and <see cref="AutoCompactionRevisions"/> is, it reads as 0.
+    /// Default 24 h; 0, or at least 1 s. It is the first value of the setting "history".
     /// </summary>
     public TimeSpan AutoCompactionPeriod
     {

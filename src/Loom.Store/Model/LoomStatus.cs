@@ -155,6 +155,9 @@ public sealed record LoomStatus
     /// </summary>
     public long SizeInUseBytes { get; init; }
 
+    /// <summary>The part of <see cref="SizeInUseBytes"/> that is not history.</summary>
+    internal long LiveBytes { get; init; }
+
     /// <summary>
     /// The limit of <see cref="SizeInUseBytes"/> at which puts are refused, or 0 if there is no limit.
     /// </summary>

@@ -44,7 +44,7 @@ internal static class NodeErrors
             RaftErrorCode.DeadlineExceeded => LoomErrorCode.DeadlineExceeded,
             RaftErrorCode.Stopped => LoomErrorCode.Stopped,
             RaftErrorCode.Failed => LoomErrorCode.MemberFailed,
-            RaftErrorCode.LeaderChanged => LoomErrorCode.LeaderChanged,
+            RaftErrorCode.LeaderChanged or RaftErrorCode.OutcomeLost => LoomErrorCode.LeaderChanged,
             RaftErrorCode.TooLarge => LoomErrorCode.RequestTooLarge,
             RaftErrorCode.BadTransferTarget => LoomErrorCode.InvalidMember,
             RaftErrorCode.CannotOpen => LoomErrorCode.CannotOpen,
@@ -161,7 +161,22 @@ internal static class NodeErrors
     public static LoomException QuotaReached(long bytes, long cost, long quota) =>
         new(
             LoomErrorCode.NoSpace,
-            $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (loom compact --all); or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
+            $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
+        );
+
+    /// <summary>The alarm NOSPACE has refused a write. Its cause decides what helps.</summary>
+    public static LoomException NoSpaceAlarm(bool isAutomatic, long bytes, long quota) =>
+        new(
+            LoomErrorCode.NoSpace,
+            isAutomatic
+                ? $"The data has {bytes} bytes, and has reached its quota of {quota}. Outcome of this write: not applied. To see what fills it, run: loom doctor. Delete keys, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
+                : "A call has raised the alarm NOSPACE, so puts are refused. Outcome of this write: not applied. It stays until: loom alarm disarm."
+        );
+
+    public static LoomException NoMemory(long memoryBytes) =>
+        new(
+            LoomErrorCode.NoSpace,
+            $"The live keys nearly fill the {memoryBytes >> 20} MiB of memory of this replica, so it refuses puts. Outcome of this write: not applied. Deletes and reads still work. Delete keys, or give each member more memory."
         );
 
     public static LoomException NoDisk(string why) =>

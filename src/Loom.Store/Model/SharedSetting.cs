@@ -27,6 +27,19 @@ internal sealed record SharedSetting(
             ReadLeaseText.Parse
         );
 
+    /// <summary>No option gives it, because few clusters need it.</summary>
+    public static SharedSetting ReadLeaseFloor { get; } =
+        new(
+            ClusterSettings.ReadLeaseFloor,
+            "",
+            "off, or the shortest duration of a read lease, such as 1s",
+            _ => ClusterSettings.Off,
+            text =>
+                ClusterSettings.Duration(text) is { } floor && floor <= ClusterSettings.LongestReadLease
+                    ? ClusterSettings.DurationOrOff(floor)
+                    : null
+        );
+
     public static SharedSetting Goal { get; } =
         new(
             ClusterSettings.Goal,
@@ -92,7 +105,7 @@ internal sealed record SharedSetting(
         );
 
     public static IReadOnlyList<SharedSetting> All { get; } =
-    [ReadLeases, Goal, Quota, History, FailoverDelay, RemovalDelay, PreferredDatacenters, Level];
+    [ReadLeases, ReadLeaseFloor, Goal, Quota, History, FailoverDelay, RemovalDelay, PreferredDatacenters, Level];
 
     /// <summary>The flags that give its first value, without their dashes.</summary>
     private IEnumerable<string> Flags =>

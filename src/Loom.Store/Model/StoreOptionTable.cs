@@ -39,7 +39,7 @@ internal static class StoreOptionTable
     public static RangeOption<TimeSpan> AutoCompactionPeriod { get; } =
         new(
             nameof(AutoCompactionPeriod),
-            TimeSpan.FromHours(1),
+            TimeSpan.FromHours(24),
             OptionText.Duration,
             "history that automatic compaction keeps; 0: all"
         )

@@ -14,6 +14,10 @@ internal sealed class ExpiringVersions
     private readonly Queue<Block> blocks = new();
     private Block? newest;
 
+    public long Versions { get; private set; }
+
+    public long Bytes { get; private set; }
+
     /// <summary>
     /// Adds a version that no state compacted at <paramref name="expiry"/> or later holds. Expiries never fall.
     /// </summary>
@@ -26,10 +30,41 @@ internal sealed class ExpiringVersions
         }
 
         newest.Add(expiry, mark);
+        Versions++;
+        Bytes += mark.Bytes;
+    }
+
+    /// <summary>
+    /// The lowest revision at which a compaction drops so many bytes and so many versions. If there are not so many, it is
+    /// the highest one possible.
+    /// </summary>
+    public long RevisionThatDrops(long bytes, long versions, int overheadBytes)
+    {
+        foreach (Block block in blocks)
+        {
+            long blockBytes = block.Sums.Bytes + (block.Sums.Records * overheadBytes);
+            if (blockBytes >= bytes && block.Sums.Records >= versions)
+            {
+                return block.RevisionThatDrops(bytes, versions, overheadBytes);
+            }
+
+            bytes -= blockBytes;
+            versions -= block.Sums.Records;
+        }
+
+        return long.MaxValue;
     }
 
     /// <summary>Takes what a compaction at <paramref name="revision"/> drops.</summary>
     public ContentSums Take(long revision)
+    {
+        ContentSums taken = TakeBlocks(revision);
+        Versions -= taken.Records;
+        Bytes -= taken.Bytes;
+        return taken;
+    }
+
+    private ContentSums TakeBlocks(long revision)
     {
         ContentSums taken = default;
         while (blocks.TryPeek(out Block? block))
@@ -81,6 +116,20 @@ internal sealed class ExpiringVersions
             items[Count++] = new Item(mark.Hash, mark.Bytes, (int)(expiry - First));
             Last = expiry;
             Sums = Sums.With(mark);
+        }
+
+        public long RevisionThatDrops(long bytes, long versions, int overheadBytes)
+        {
+            for (int i = start; i < Count; i++)
+            {
+                bytes -= items[i].Bytes + overheadBytes;
+                if (bytes <= 0 && i - start + 1 >= versions)
+                {
+                    return First + items[i].After;
+                }
+            }
+
+            return Last;
         }
 
         public ContentSums Take(long revision, ContentSums taken)

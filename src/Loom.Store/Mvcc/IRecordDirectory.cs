@@ -27,6 +27,16 @@ internal interface IRecordDirectory
     /// <inheritdoc cref="IReplicatedStateMachine.FindCheckpoint"/>
     long FindCheckpoint() => 0;
 
+    /// <summary>
+    /// Up to which revision this replica has erased compacted values from its files (S11). A new value is durable when the
+    /// setter returns. Any thread may read it. A directory in memory has no files, and keeps nothing.
+    /// </summary>
+    long ErasedRevision
+    {
+        get => 0;
+        set { }
+    }
+
     /// <summary>What is intact of a state that could not be opened, until a snapshot has replaced it. Null: there is none.</summary>
     IRecordReads? ReadGivenUp() => null;
 
@@ -77,6 +87,12 @@ internal interface IRecordRebuild
 {
     /// <summary>At least so many records will come.</summary>
     long ExpectedRecords { get; }
+
+    /// <summary>Whether a <see cref="Preview"/> of the records may save memory. The result is the same without it.</summary>
+    bool WantsPreview { get; }
+
+    /// <summary>Shows a record before the first <see cref="Add"/>, in any order.</summary>
+    void Preview(RecordKey at, in RecordHeader header);
 
     /// <summary>One record or piece of one; in no promised order, and the same one perhaps twice.</summary>
     void Add(RecordKey at, in RecordHeader header, RecordMark mark);

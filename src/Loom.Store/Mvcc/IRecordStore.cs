@@ -93,6 +93,15 @@ internal interface IRecordStore : IRecordReads, IDisposable
     /// </summary>
     void Maintain(IRecordOwner owner) { }
 
+    /// <summary>
+    /// Begins or continues to remove from the files all that a compaction at this revision has dropped (S11). It returns at
+    /// once, and is true when that is done. A store in memory has no files, so it is done at once.
+    /// </summary>
+    bool TryErase(long revision) => true;
+
+    /// <summary>Lets a thread of the store write those files again that another program has deleted. Call it every second or so.</summary>
+    void CheckFiles() { }
+
     /// <summary>A checkpoint would give space back or keep a repair, although nothing was appended since the last one.</summary>
     bool WantsCheckpoint => false;
 

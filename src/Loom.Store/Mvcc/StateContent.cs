@@ -29,6 +29,9 @@ internal sealed class StateContent
     /// <summary>What the state holds.</summary>
     public ContentSums Sums { get; private set; }
 
+    /// <summary>The part of it that a later compaction can drop. It has no hash.</summary>
+    public ContentSums History => new(0, replaced.Versions + tombstones.Versions, replaced.Bytes + tombstones.Bytes);
+
     /// <summary>
     /// A state that was loaded: its sums, and what later compactions drop of it, in any order
     /// (<see cref="ContentLoader"/>). The tombstones of its newest deletion come apart: an import may go on in that revision.
@@ -76,6 +79,11 @@ internal sealed class StateContent
         Settle(revision);
         Sums = Sums.Without(replaced.Take(revision)).Without(tombstones.Take(revision));
     }
+
+    /// <inheritdoc cref="ExpiringVersions.RevisionThatDrops"/>
+    /// <remarks>Tombstones leave right behind what they have replaced, so somewhat more goes than was asked for.</remarks>
+    public long RevisionThatDrops(long bytes, long versions, int overheadBytes) =>
+        replaced.RevisionThatDrops(bytes, versions, overheadBytes);
 
     private void Replace(in KeyHead old, long by)
     {

@@ -5,6 +5,7 @@ using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Store.Commands;
 using Loom.Store.Diagnostics;
+using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Reads;
 using Loom.Store.Rules;
@@ -59,6 +60,7 @@ internal sealed partial class StoreReplica
         CancellationToken cancellationToken
     )
     {
+        Observer?.Writers.Sample(command);
         if (!Reads.IsAffordable(command))
         {
             throw NodeErrors.RequestTooExpensive(RequestWork.MaxKeys, RequestWork.MaxBytes);
@@ -135,7 +137,7 @@ internal sealed partial class StoreReplica
             LoomErrorCode stop = Stops(command);
             if (stop != 0)
             {
-                throw stop == LoomErrorCode.NotInitialized ? NodeErrors.Importing() : Refusals.ToException(stop);
+                throw stop == LoomErrorCode.NotInitialized ? NodeErrors.Importing() : RefusalOf(stop);
             }
         }
 
@@ -184,6 +186,16 @@ internal sealed partial class StoreReplica
     {
         ThrowIfClosed();
         return BarrierAsync(lease: null, 0, cancellationToken);
+    }
+
+    /// <summary>Records in the replicated state that another member holds writes which the cluster has lost (E16).</summary>
+    public async Task RaiseLostWritesAsync(MemberId holder, CancellationToken cancellationToken)
+    {
+        if (holder != node.Status.MemberId)
+        {
+            AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.LostWrites, holder, isAutomatic: false));
+            _ = await ProposeCheckedAsync(command, null, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     public async ValueTask TransferLeadershipAsync(MemberId target, CancellationToken cancellationToken)
@@ -279,7 +291,24 @@ internal sealed partial class StoreReplica
             ? alarm
             : ImportRule.Stops(Machine.Current.Import, command);
 
-    private bool HasSpace(long cost) => maintenance.Refusal is null && maintenance.FitsQuota(cost);
+    /// <summary>The code NoSpace has several causes, and this member knows which one it is.</summary>
+    private LoomException RefusalOf(LoomErrorCode code)
+    {
+        Alarm[] alarms =
+            code == LoomErrorCode.NoSpace
+                ? [.. Machine.Current.Alarms.All.Where(one => one.Kind == AlarmKind.NoSpace)]
+                : [];
+        return alarms.Length == 0
+            ? Refusals.ToException(code)
+            : NodeErrors.NoSpaceAlarm(
+                Array.TrueForAll(alarms, one => one.IsAutomatic),
+                Machine.Current.Sizes.InUseBytes,
+                maintenance.QuotaBytes
+            );
+    }
+
+    private bool HasSpace(long cost) =>
+        maintenance.Refusal is null && !maintenance.LacksMemory && maintenance.FitsQuota(cost);
 
     /// <summary>
     /// Before the log gets longer by a put (S6): the disks, then the quota. An alarm stops it in apply all the same,
@@ -290,6 +319,11 @@ internal sealed partial class StoreReplica
         if (maintenance.Refusal is { } refusal)
         {
             throw NodeErrors.NoDisk(refusal);
+        }
+
+        if (maintenance.LacksMemory)
+        {
+            throw NodeErrors.NoMemory(HistoryRoom.MemoryBytes);
         }
 
         if (
@@ -341,10 +375,13 @@ internal sealed partial class StoreReplica
         }
 
         Observer?.Written(command, bytes, response, activity);
-        return response.Outcome.Code != 0 ? throw Refusals.ToException((LoomErrorCode)response.Outcome.Code)
+        return response.Outcome.Code != 0 ? throw RefusalOf((LoomErrorCode)response.Outcome.Code)
             : response.Result is LoomException damage ? throw NodeErrors.ResponseDamaged(damage)
             : response;
     }
+
+    /// <summary>The date of the cluster in milliseconds since 1970, or 0 if this member does not know it yet (T6).</summary>
+    private long AgreedDate() => StoreTime.IsAgreed(Time) ? Math.Max(0, Time.GetUtcNow().ToUnixTimeMilliseconds()) : 0;
 
     private ValueTask<ProposalResult> Send(
         Command command,
@@ -355,8 +392,9 @@ internal sealed partial class StoreReplica
     )
     {
         bool isReserved = SpaceCost.Of(command) == 0;
-        ReadOnlySpan<byte> payload = CommandWriter.Write(command);
-        bytes = payload.Length;
+        long date = AgreedDate();
+        ReadOnlySpan<byte> payload = CommandWriter.Write(command, date);
+        bytes = payload.Length - (date > 0 ? CommandWriter.DateBytes : 0);
 
         // The limit is for callers. A small one must not keep leases from ending.
         if (bytes > Options.MaxRequestBytes && command is not LeaseExpireCommand)

@@ -70,6 +70,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             (command, token) => ProposeCheckedAsync(command, null, token),
             Subscriptions,
             freeDiskBytes,
+            AgreedDate,
             time,
             log
         );
@@ -145,6 +146,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>Cluster time as well as this member can tell it, ns.</summary>
     public long ClusterTime => maintenance.ClusterTime;
 
+    /// <inheritdoc cref="Erasure.ErasedRevision"/>
+    public long ErasedRevision => maintenance.ErasedRevision;
+
     /// <summary>A consistent picture.</summary>
     public LoomStatus Status
     {
@@ -167,6 +171,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 WatchCount = Machine.Watches.Count,
                 SizeBytes = sizes.TotalBytes,
                 SizeInUseBytes = sizes.InUseBytes,
+                LiveBytes = Math.Max(0, sizes.InUseBytes - state.HistoryBytes),
                 FaultTolerance = raft.Placement,
                 Warnings = Warnings(),
                 Damage = state.Records.Damage,
@@ -238,6 +243,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     {
         IReadOnlyList<string> own = Certificates?.Warnings ?? [];
         own = Machine.Records.Damage.Warning is { } damage ? [damage, .. own] : own;
+        own = maintenance.LacksMemory ? [.. own, NodeErrors.NoMemory(HistoryRoom.MemoryBytes).Text] : own;
         own = KeptCopy() is { } kept ? [.. own, kept] : own;
         if (Machine.Current.Import is not null)
         {

@@ -49,7 +49,9 @@ internal static class RequestChecks
             DeleteCommand delete => OperationChecks.Check(delete.Delete),
             TransactionCommand transaction => OperationChecks.CheckForm(transaction.Transaction),
             AuthCommand or AuthenticateCommand => AuthChecks.Check(command),
-            AlarmCommand alarm => alarm.Alarm.Kind is < AlarmKind.NoSpace or > AlarmKind.LowDisk ? UnknownAlarm : null,
+            AlarmCommand alarm => alarm.Alarm.Kind is < AlarmKind.NoSpace or > AlarmKind.LostWrites
+                ? UnknownAlarm
+                : null,
             CompactCommand
             or LeaseRevokeCommand
             or LeaseRenewCommand

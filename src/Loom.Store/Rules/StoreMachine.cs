@@ -32,7 +32,7 @@ internal static class StoreMachine
                         state,
                         wantsResult
                     ),
-                    CompactCommand compact => CompactRule.Decide(compact.Revision, state, wantsResult),
+                    CompactCommand compact => CompactRule.Decide(compact, state, wantsResult),
                     LeaseGrantCommand grant => LeaseRule.Grant(grant, state, wantsResult),
                     LeaseRevokeCommand revoke => LeaseRule.Revoke(revoke.Id, state, wantsResult),
                     LeaseRenewCommand renew => LeaseRule.Renew(renew, state, wantsResult),

@@ -34,6 +34,9 @@ internal sealed class WriteBatch
     /// <summary>A new compacted revision, or null.</summary>
     public long? CompactTo { get; set; }
 
+    /// <summary>All that is compacted after this entry must leave the files of each replica (S11).</summary>
+    public bool Erases { get; set; }
+
     /// <summary>The alarms from now on, or null when they stay as they are.</summary>
     public AlarmTable? Alarms { get; set; }
 
@@ -84,6 +87,7 @@ internal sealed class WriteBatch
         (hashed, sorted) = (0, 0);
         Deletes = false;
         CompactTo = null;
+        Erases = false;
         Alarms = null;
         Auth = null;
         Tokens = [];

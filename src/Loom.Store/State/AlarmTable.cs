@@ -88,7 +88,7 @@ internal sealed class AlarmTable
         for (int i = 0; i < count; i++)
         {
             (byte kind, byte flags) = (reader.Byte(), reader.Byte());
-            if (kind is < (byte)AlarmKind.NoSpace or > (byte)AlarmKind.LowDisk || (flags & ~Automatic) != 0)
+            if (kind is < (byte)AlarmKind.NoSpace or > (byte)AlarmKind.LostWrites || (flags & ~Automatic) != 0)
             {
                 throw StateErrors.Unknown($"An alarm has kind {kind} and flags {flags}");
             }

@@ -26,6 +26,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     private readonly ContentSums named;
     private readonly AllLeases leases;
     private readonly Dictionary<int, long> leaseOfKey = [];
+    private readonly CompactedDeletes deletes;
     private readonly List<LoadedChange> older;
     private readonly List<LoadedChange> gathered = [];
     private readonly KeyIndex.Loader loader;
@@ -43,6 +44,7 @@ internal sealed class IndexRebuild : IRecordRebuild
         (revision, compactRevision) = (header.State.Revision, header.State.CompactRevision);
         (named, leases) = (header.Content, header.State.Leases);
         loader = new(header.LiveKeys);
+        deletes = new(compactRevision);
 
         // A list that doubles would take up to three times as much.
         older = new((int)Math.Clamp(named.Records - header.LiveKeys, 0, 1 << 24));
@@ -61,6 +63,10 @@ internal sealed class IndexRebuild : IRecordRebuild
 
     /// <summary>The sums over what the index refers to (S5).</summary>
     public ContentLoader Content { get; } = new();
+
+    public bool WantsPreview => compactRevision > 0;
+
+    public void Preview(RecordKey at, in RecordHeader header) => deletes.Note(at, header);
 
     public void Add(RecordKey at, in RecordHeader header, RecordMark mark)
     {
@@ -88,6 +94,11 @@ internal sealed class IndexRebuild : IRecordRebuild
             );
         }
 
+        if (deletes.Covers(at, header.Key))
+        {
+            return;
+        }
+
         loader.Expect(header.Key);
         arrivalKeys.Write(header.Key);
         arrivals.Add(
@@ -102,6 +113,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     public void Finish()
     {
         NoteArrivals();
+        deletes.Clear();
         List<KeyVersion> versions = [];
         ReadOnlySpan<int> order = loader.InKeyOrder();
         for (int place = 0; place < order.Length; place++)
@@ -148,7 +160,7 @@ internal sealed class IndexRebuild : IRecordRebuild
 #endif
         if (Content.Sums != expected)
         {
-            throw Damaged($"they come to {Content.Sums}, and it was {expected}");
+            throw Damaged(Difference(Content.Sums, expected));
         }
 
         try
@@ -194,11 +206,19 @@ internal sealed class IndexRebuild : IRecordRebuild
         ref KeyState key = ref loader.Draft(id);
         if (!isNew && change.At.CompareTo(key.Head.At) <= 0)
         {
-            key.Older = AddOlder(new LoadedChange(change, mark, key.Older));
+            KeepOlder(ref key, change, mark, newer: key.Head.At);
             return;
         }
 
-        key.Older = isNew ? None : AddOlder(new LoadedChange(key.Head, key.Mark, key.Older));
+        if (isNew)
+        {
+            key.Older = None;
+        }
+        else
+        {
+            KeepOlder(ref key, key.Head, key.Mark, newer: change.At);
+        }
+
         (key.Head, key.Mark) = (change, mark);
         (key.Create, key.Version) = change.IsDeleted ? (0, 0) : (record.Create, record.Version);
         if (!change.IsDeleted && record.Lease != 0)
@@ -211,10 +231,14 @@ internal sealed class IndexRebuild : IRecordRebuild
         }
     }
 
-    private int AddOlder(LoadedChange change)
+    /// <summary>A change that was replaced up to the compacted revision takes no memory, because no read can reach it.</summary>
+    private void KeepOlder(ref KeyState key, KeyChange change, RecordMark mark, RecordKey newer)
     {
-        older.Add(change);
-        return older.Count - 1;
+        if (newer.Main > compactRevision || newer == change.At)
+        {
+            older.Add(new LoadedChange(change, mark, key.Older));
+            key.Older = older.Count - 1;
+        }
     }
 
     private ReadOnlySpan<byte> KeyOf(int id) => loader.KeyOf(id);
@@ -270,6 +294,11 @@ internal sealed class IndexRebuild : IRecordRebuild
             : gathered[keep].Change.IsDeleted && gathered[keep].Change.Main < compactRevision ? keep + 1
             : keep;
     }
+
+    private static string Difference(in ContentSums found, in ContentSums expected) =>
+        found.Records < expected.Records
+            ? $"{expected.Records - found.Records} of its {expected.Records} records are missing, so record files were deleted, cut or damaged"
+            : $"it names {expected.Records} records of {expected.Bytes} bytes, and the {found.Records} records of {found.Bytes} bytes that were found are others";
 
     private static LoomException Damaged(string what) =>
         new(LoomErrorCode.Corruption, $"the records do not belong to their checkpoint: {what}.");

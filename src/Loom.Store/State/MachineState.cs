@@ -7,11 +7,12 @@ namespace Loom.Store.State;
 /// snapshot's header and a backup cannot forget a part of it.
 /// What a later version adds goes here with the next format. Equal states have equal bytes:
 /// <code>
-///   0 u8 format = 4 | 1 i64 revision | 9 i64 compacted revision (-1: never) | 17 i64 epoch
-/// 25 u32 length of the table of alarms | 29 u32 length of the table of leases | 33 the alarms
-/// (<see cref="AlarmTable"/>) | the leases (<see cref="AllLeases"/>) | users and roles (<see cref="AuthStateCodec"/>)
+///   0 u8 format = 6 | 1 i64 revision | 9 i64 compacted revision (-1: never) | 17 i64 epoch
+/// 25 u32 length of the table of alarms | 29 u32 length of the table of leases | 33 u32 number of times
+/// 37 i64 erase revision | 45 the times (<see cref="RevisionTimes"/>) | the alarms (<see cref="AlarmTable"/>) | the leases
+/// (<see cref="AllLeases"/>) | users and roles (<see cref="AuthStateCodec"/>)
 /// </code>
-/// Format 5 is written only during an import, and ends with the <see cref="ImportState"/>.
+/// Format 7 is written only during an import, and ends with the <see cref="ImportState"/>.
 /// Little-endian. It has no checksum of its own: whatever
 /// holds it (a checkpoint's file, a snapshot's manifest) is checksummed as a whole before this is read.
 /// </summary>
@@ -32,9 +33,10 @@ internal sealed record MachineState(
 )
 {
     private const string Part = "The store's state";
-    private const byte FormatWithImport = 5;
-    private const byte Format = 4;
-    private const int HeaderBytes = 33;
+    private const byte FormatWithImport = 7;
+    private const byte Format = 6;
+    private const int HeaderBytes = 45;
+    private const int TimeBytes = 16;
 
     /// <summary>A store that nothing was written to: revision 1, as in etcd.</summary>
     public static MachineState Initial { get; } = new(1, -1, AlarmTable.Empty, AllLeases.Empty, AuthState.Initial);
@@ -42,16 +44,32 @@ internal sealed record MachineState(
     /// <summary>Null: no import runs.</summary>
     public ImportState? Import { get; init; }
 
+    /// <summary>When the revisions were made.</summary>
+    public IReadOnlyList<RevisionTime> Times { get; init; } = [];
+
+    /// <summary>What a compaction at this revision drops must be in no replica's files (S11). It is 0 if nothing was erased.</summary>
+    public long EraseRevision { get; init; }
+
     public byte[] Encode()
     {
         (int alarmBytes, int leaseBytes) = (Alarms.EncodedBytes, Leases.EncodedBytes);
-        WireWriter writer = new(HeaderBytes + alarmBytes + leaseBytes + Auth.EncodedBytes + ImportState.EncodedBytes);
+        WireWriter writer = new(
+            HeaderBytes
+                + (Times.Count * TimeBytes)
+                + alarmBytes
+                + leaseBytes
+                + Auth.EncodedBytes
+                + ImportState.EncodedBytes
+        );
         writer.Byte(Import is null ? Format : FormatWithImport);
         writer.Int64(Revision);
         writer.Int64(CompactRevision);
         writer.Int64(Epoch);
         writer.Int32(alarmBytes);
         writer.Int32(leaseBytes);
+        writer.Int32(Times.Count);
+        writer.Int64(EraseRevision);
+        RevisionTimes.Encode(Times, writer);
         Alarms.Encode(writer);
         Leases.Encode(writer);
         writer.Bytes(Auth.Encode());
@@ -77,6 +95,15 @@ internal sealed record MachineState(
         }
 
         (int alarmBytes, int leaseBytes) = (reader.Int32(), reader.Int32());
+        int timeCount = reader.Int32();
+        long erased = reader.Int64();
+        if (erased < 0 || erased > Math.Max(0, compacted))
+        {
+            throw Damaged($"compacted {compacted}, erased {erased}");
+        }
+
+        RevisionTime[] times = RevisionTimes.Read(ref reader, timeCount, revision)
+            ?? throw Damaged("the times of its revisions");
         ReadOnlySpan<byte> alarms = reader.Take(alarmBytes);
         ReadOnlySpan<byte> leases = reader.Take(leaseBytes);
         ReadOnlySpan<byte> auth = reader.Take(reader.Remaining - (format == Format ? 0 : ImportState.EncodedBytes));
@@ -89,6 +116,8 @@ internal sealed record MachineState(
             epoch
         )
         {
+            Times = times,
+            EraseRevision = erased,
             Import = format == Format ? null : ImportState.Read(ref reader),
         };
     }

@@ -16,6 +16,8 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     private long publishedLeaseExpiry = state.Leases.NextExpiry;
     private long recordsHeld = content.Records;
     private long bytesHeld = content.Bytes;
+    private long historyVersions;
+    private long historyBytes;
     private volatile bool condemned;
 
     public KeyIndex Index => index;
@@ -84,12 +86,11 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     /// <summary>Records that compaction has not dropped: the newest of each key, older ones, and deletions.</summary>
     public long Versions => Volatile.Read(ref recordsHeld);
 
-    /// <summary>About the bytes that short-lived keys have left in the history (<see cref="TransientHistory"/>).</summary>
-    public long TransientHistoryBytes
-    {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
-    }
+    /// <summary>How many of the <see cref="Versions"/> are history.</summary>
+    public long HistoryVersions => Volatile.Read(ref historyVersions);
+
+    /// <summary>How many of the bytes in use are history.</summary>
+    public long HistoryBytes => Volatile.Read(ref historyBytes);
 
     /// <summary>The import that runs, or null. During one, no key is served (I1).</summary>
     public ImportState? Import
@@ -97,6 +98,19 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     } = state.Import;
+
+    /// <inheritdoc cref="MachineState.EraseRevision"/>
+    public long EraseRevision
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = state.EraseRevision;
+
+    /// <summary>
+    /// If this state came as a snapshot in this process, the revision at which that was compacted. Otherwise it is 0. A
+    /// snapshot has no compacted record, so these files have never held one.
+    /// </summary>
+    public long InstalledCompactRevision { get; set; }
 
     /// <summary>Known to be wrong (S5): neither read nor handed out.</summary>
     public bool IsCondemned => condemned;
@@ -109,6 +123,13 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
 
     /// <summary>Any thread.</summary>
     public void Condemn() => condemned = true;
+
+    /// <summary>The writer says what a compaction at the newest revision would drop.</summary>
+    public void PublishHistory(in ContentSums history)
+    {
+        Volatile.Write(ref historyVersions, history.Records);
+        Volatile.Write(ref historyBytes, history.Bytes + (history.Records * records.RecordOverheadBytes));
+    }
 
     /// <summary>The writer, after the index was published.</summary>
     public void Publish(long revision, AlarmTable alarms, PublishedAuth auth, in ContentSums sums, LeaseTable leases)

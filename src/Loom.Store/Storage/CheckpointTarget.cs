@@ -28,6 +28,9 @@ internal sealed class CheckpointTarget(
     /// <summary>Log index of the newest checkpoint; 0: none.</summary>
     public long Index => newest?.Name.Index ?? 0;
 
+    /// <summary>The file of the newest checkpoint is gone. Any thread may ask: a wrong yes costs only one more checkpoint.</summary>
+    public bool LacksNewest => inForce && newest is { } kept && !File.Exists(files.PathOf(kept.Name));
+
     /// <summary>What a recovery found: the checkpoint that it opened, and the one before it.</summary>
     public void Found(KeptCheckpoint opened, KeptCheckpoint? before)
     {

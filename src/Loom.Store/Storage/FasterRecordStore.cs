@@ -43,6 +43,7 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     private readonly RecordScrub scrub;
     private readonly RecordCheckpoints? checkpoints;
     private readonly RecordReclaim? reclaim;
+    private readonly RecordFileCheck? fileCheck;
     private volatile bool closed;
     private volatile bool writing;
     private volatile bool hasRewritten;
@@ -95,6 +96,7 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
                 writer.AppendStored,
                 (bytes, largest) => TryReserve(bytes, largest, out _)
             );
+            fileCheck = new(device, target, options.Log, () => hasRewritten = true);
             scrub.Consider();
         }
 
@@ -308,6 +310,31 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
         repair.Owner = owner;
         reclaim?.Consider(owner);
     }
+
+    /// <inheritdoc/>
+    /// <remarks>The hints hold the names of keys, so they go too.</remarks>
+    public bool TryErase(long revision)
+    {
+        if (reclaim?.TryErase(revision) == false)
+        {
+            return false;
+        }
+
+        try
+        {
+            hints.DeleteBelow(device.Files.FirstAddress);
+            return RecordFiles
+                .SegmentsOf(device.FileName)
+                .TrueForAll(file => (long)file * device.SegmentBytes >= device.Files.FirstAddress);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A snapshot may have replaced this store. The caller asks again.
+            return false;
+        }
+    }
+
+    public void CheckFiles() => fileCheck?.Begin();
 
     bool IStoredRecords.TryReadIntact(RecordKey at, out ReadOnlyMemory<byte> stored)
     {

@@ -126,6 +126,9 @@ internal sealed class RecordDevice : StorageDeviceBase
         }
     }
 
+    /// <summary>Runs work on the writer's thread, so that no page is written meanwhile.</summary>
+    public void Post(Action work) => writer.Post(work);
+
     /// <summary>Deletes nothing: the checkpoint before may need the file (H15).</summary>
     public override void RemoveSegment(int segment) { }
 

@@ -25,6 +25,7 @@ internal sealed class RecordDirectory : IRecordDirectory
     private StateOrigin whose;
     private FasterRecordStore? current;
     private long generation;
+    private long erasedRevision;
 
     public RecordDirectory(string path, RecordStoreOptions options, Action<Exception>? onError, ILogger log)
     {
@@ -42,6 +43,18 @@ internal sealed class RecordDirectory : IRecordDirectory
 
     /// <summary>The record files.</summary>
     internal RecordGenerations Generations { get; }
+
+    public long ErasedRevision
+    {
+        get => Volatile.Read(ref erasedRevision);
+        set
+        {
+            // The deletions of the old files must be durable first.
+            Posix.FlushDirectory(Generations.PathOf(generation));
+            ErasedMark.Write(path, value);
+            Volatile.Write(ref erasedRevision, value);
+        }
+    }
 
     public OpenedRecords Open(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild)
     {
@@ -70,6 +83,7 @@ internal sealed class RecordDirectory : IRecordDirectory
         Posix.CreatePrivateDirectory(path);
         Files.DeleteTemporaries();
         whose = origin;
+        Volatile.Write(ref erasedRevision, ErasedMark.Read(path));
         if (origin.StartOver)
         {
             givenUp.Take();

@@ -198,6 +198,84 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
         Volatile.Write(ref firstAddress, Math.Max(FirstAddress, address / segmentBytes * segmentBytes));
     }
 
+    /// <summary>
+    /// The writer's thread: copies each file that was deleted from its open handle to its name, durably. It also opens all
+    /// files that are not open yet, so that it can do the same for them.
+    /// </summary>
+    /// <param name="restored">Is told the path of each such file.</param>
+    public void RestoreDeleted(Action<string> restored)
+    {
+        KeyValuePair<int, SafeFileHandle>[] open;
+        lock (gate)
+        {
+            open = [.. files];
+        }
+
+        HashSet<int> found = [.. SegmentsOf(path)];
+        foreach (int segment in found)
+        {
+            _ = Find(segment);
+        }
+
+        foreach ((int segment, SafeFileHandle deleted) in open.Where(file => !found.Contains(file.Key)))
+        {
+            if (TryRestore(segment, deleted))
+            {
+                restored($"{path}.{segment}");
+            }
+        }
+    }
+
+    /// <summary>Returns false if the store itself has deleted the file.</summary>
+    private bool TryRestore(int segment, SafeFileHandle deleted)
+    {
+        string temporary = $"{path}-restored";
+        SafeFileHandle? copy = File.OpenHandle(
+            temporary,
+            FileMode.Create,
+            FileAccess.ReadWrite,
+            FileShare.ReadWrite | FileShare.Delete
+        );
+        try
+        {
+            Copy(deleted, copy);
+            Posix.FlushData(temporary, copy);
+            lock (gate)
+            {
+                if (files.GetValueOrDefault(segment) != deleted)
+                {
+                    return false;
+                }
+
+                // A reader or a flush may still use the old handle, so the garbage collector closes it.
+                File.Move(temporary, $"{path}.{segment}", overwrite: true);
+                files[segment] = copy;
+                copy = null;
+            }
+
+            Posix.FlushDirectory(Path.GetDirectoryName(path)!);
+            return true;
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+        finally
+        {
+            copy?.Dispose();
+            File.Delete(temporary);
+        }
+    }
+
+    private static void Copy(SafeFileHandle from, SafeFileHandle to)
+    {
+        byte[] buffer = new byte[64 * 1024];
+        for (long at = 0; RandomAccess.Read(from, buffer, at) is > 0 and int count; at += count)
+        {
+            RandomAccess.Write(to, buffer.AsSpan(0, count), at);
+        }
+    }
+
     /// <summary>Closes all. No thread uses them any more.</summary>
     public void Close()
     {

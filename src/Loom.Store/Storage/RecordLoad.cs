@@ -72,22 +72,26 @@ internal sealed class RecordLoad
 
     private RecordAddresses Run(IRecordRebuild rebuild, int pageBytes)
     {
+        if (rebuild.WantsPreview && !HasWrongHints)
+        {
+            ReadAll((long _, RecordKey at, in RecordHeader header, RecordMark _) => rebuild.Preview(at, header));
+        }
+
         RecordAddresses addresses = new(pageBytes, rebuild.ExpectedRecords) { Begin = Extent.Begin };
-        void Visit(long address, RecordKey at, in RecordHeader header, RecordMark mark)
+        ReadAll(Add);
+        addMissing?.Invoke(rebuild, addresses);
+        Finish(rebuild);
+        return addresses;
+
+        void Add(long address, RecordKey at, in RecordHeader header, RecordMark mark)
         {
             rebuild.Add(at, header, mark);
             addresses.Set(at, address);
         }
+    }
 
-        void ReadRecords(long from, long until) =>
-            Scan.Run(
-                from,
-                until,
-                (address, at, stored) =>
-                    Visit(address, at, RecordCodec.ReadHeader(at, stored.Span), RecordPieces.MarkOf(at, stored.Span)),
-                (damage, _) => firstDamage ??= Scan.Describe(damage)
-            );
-
+    private void ReadAll(RecordVisitor visit)
+    {
         if (HasWrongHints)
         {
             ReadRecords(Extent.Begin, Extent.End);
@@ -97,14 +101,19 @@ internal sealed class RecordLoad
             hints.Read(Extent.Begin, Extent.End, VisitHint, ReadRecords);
         }
 
-        addMissing?.Invoke(rebuild, addresses);
-        Finish(rebuild);
-        return addresses;
+        void ReadRecords(long from, long until) =>
+            Scan.Run(
+                from,
+                until,
+                (address, at, stored) =>
+                    visit(address, at, RecordCodec.ReadHeader(at, stored.Span), RecordPieces.MarkOf(at, stored.Span)),
+                (damage, _) => firstDamage ??= Scan.Describe(damage)
+            );
 
         void VisitHint(long address, RecordKey at, in RecordHeader header, RecordMark mark)
         {
             hasUsedHints = true;
-            Visit(address, at, header, mark);
+            visit(address, at, header, mark);
         }
     }
 

@@ -46,6 +46,7 @@ internal sealed class RecordReclaim
 
     // Beside writes, a step and its pause together last so many times the step. The processor is the writers' meanwhile.
     private const int StretchBesideWrites = 8;
+    private const int FillerBytes = 255 << 10;
     private const int PollMilliseconds = 5;
     private const int SpaceRetryMilliseconds = 100;
 
@@ -59,12 +60,17 @@ internal sealed class RecordReclaim
     private readonly RecordAppender append;
     private readonly Func<long, long, bool> reserve;
     private readonly RecordThreads thread;
+    private readonly RecordErasure erasure;
     private readonly List<Moving> moving = [];
     private IRecordOwner? owner;
     private long passEnd;
     private long passTrimmed = -1;
     private long tombstonesBelow = -1;
     private bool keptTombstones;
+
+    // The revision that the present pass erases. It is 0 for a pass that only gives space back.
+    private long passErases;
+    private bool keptErasable;
     private int working;
     private volatile bool closed;
 
@@ -85,6 +91,8 @@ internal sealed class RecordReclaim
         this.addresses = addresses;
         this.repair = repair;
         scan = new(device.FileName, device.PageBytes, device.SegmentBytes);
+        long foundEnd = (RecordFiles.SegmentsOf(device.FileName).DefaultIfEmpty(-1).Max() + 1L) * device.SegmentBytes;
+        erasure = new(device.SegmentBytes, foundEnd);
         keepLost = options.KeepLostMilliseconds;
         this.checkpoints = checkpoints;
         this.append = append;
@@ -100,7 +108,18 @@ internal sealed class RecordReclaim
     internal Action<long>? BeforePage { get; set; }
 
     /// <summary>A checkpoint would let files go: there are some below the begin of the log.</summary>
-    public bool WantsCheckpoint => device.Files.FirstAddress + device.SegmentBytes <= addresses.Begin;
+    /// <remarks>An erase needs one also before its pass, which only reads pages that a checkpoint has flushed.</remarks>
+    public bool WantsCheckpoint =>
+        device.Files.FirstAddress + device.SegmentBytes <= addresses.Begin
+        || (IsErasing && checkpoints.Durable.End < Volatile.Read(ref passEnd));
+
+    /// <inheritdoc cref="IRecordStore.TryErase"/>
+    public bool TryErase(long revision)
+    {
+        bool isDone = erasure.Request(revision, device.Files.FirstAddress);
+        Consider();
+        return isDone;
+    }
 
     /// <summary>Any thread, as often as it likes; returns at once.</summary>
     public void Consider(IRecordOwner whose)
@@ -122,7 +141,7 @@ internal sealed class RecordReclaim
             closed
             || Volatile.Read(ref owner) is not { } whose
             || Volatile.Read(ref working) != 0
-            || !IsWorth(whose)
+            || !(IsEraseDue(whose) || IsWorth(whose))
             || Interlocked.Exchange(ref working, 1) != 0
         )
         {
@@ -143,9 +162,16 @@ internal sealed class RecordReclaim
     {
         try
         {
-            while (!closed && owner is { } whose && IsWorth(whose))
+            while (!closed && owner is { } whose && (IsEraseDue(whose) || IsWorth(whose)))
             {
-                Step(whose);
+                if (IsEraseDue(whose))
+                {
+                    BeginErasePass(whose);
+                }
+                else
+                {
+                    Step(whose);
+                }
             }
         }
         catch (LoomException) when (closed)
@@ -165,11 +191,69 @@ internal sealed class RecordReclaim
     private double Garbage(IRecordOwner whose) =>
         1 - ((double)whose.NeededBytes / (store.Log.TailAddress - addresses.Begin));
 
+    private bool IsErasing => Volatile.Read(ref passErases) != 0;
+
+    /// <summary>The index must have let go of the compacted records first. Otherwise the pass would keep them.</summary>
+    private bool IsEraseDue(IRecordOwner whose) =>
+        !IsErasing && erasure.Due is > 0 and long revision && whose.TrimmedRevision >= revision;
+
     private bool IsWorth(IRecordOwner whose) =>
+        (IsErasing || HasMuchGarbage(whose)) && NextPage() <= checkpoints.Durable.End;
+
+    private bool HasMuchGarbage(IRecordOwner whose) =>
         store.Log.TailAddress - addresses.Begin >= 2L * device.SegmentBytes
         && Garbage(whose) > (IsPassing ? Enough : Worth)
-        && (IsPassing || MayGain(whose))
-        && NextPage() <= checkpoints.Durable.End;
+        && (IsPassing || MayGain(whose));
+
+    /// <summary>It takes the place of a pass that is under way, and goes to the end of a file.</summary>
+    private void BeginErasePass(IRecordOwner whose)
+    {
+        long revision = erasure.Due;
+        passTrimmed = whose.TrimmedRevision;
+        keptTombstones = false;
+        long end = erasure.EndOfPass(store.Log.TailAddress);
+        FillUpTo(whose, end);
+        Volatile.Write(ref passEnd, end);
+        Volatile.Write(ref passErases, revision);
+    }
+
+    /// <summary>
+    /// FASTER cannot skip a part of its log, so it gets fillers. A filler is a piece of a large record of revision 1, which
+    /// never has a record. So a start and a pass treat it like any piece whose record was compacted.
+    /// </summary>
+    private void FillUpTo(IRecordOwner whose, long end)
+    {
+        byte[] filler = new byte[FillerBytes];
+        RecordCodec.WriteHeader(RecordCodec.Piece, new RecordHeader("-"u8, false, 1, 1, 0), filler);
+        RecordKey at = RecordPieces.KeyOf(new RecordKey(1, 0), 0);
+        while (!closed && store.Log.TailAddress <= end)
+        {
+            bool hasSpace = false;
+            whose.BetweenBatches(() =>
+            {
+                hasSpace = reserve(FillerBytes, FillerBytes);
+                if (hasSpace)
+                {
+                    append(at, filler);
+                }
+            });
+            Thread.Sleep(hasSpace ? 1 : SpaceRetryMilliseconds);
+        }
+    }
+
+    private void EndPass()
+    {
+        // Nothing is left of what the compaction dropped that everything was trimmed to when the pass began; so its
+        // tombstones delete nothing any more.
+        tombstonesBelow = passTrimmed;
+        if (IsErasing && !keptErasable)
+        {
+            erasure.Passed(passErases, passEnd);
+        }
+
+        keptErasable = false;
+        Volatile.Write(ref passErases, 0);
+    }
 
     /// <summary>
     /// A pass gives back nothing when nothing was trimmed since the last one began, unless it left tombstones that may
@@ -202,9 +286,7 @@ internal sealed class RecordReclaim
 
         if (!IsPassing)
         {
-            // Nothing is left of what the compaction dropped that everything was trimmed to when the pass began; so its
-            // tombstones delete nothing any more.
-            tombstonesBelow = passTrimmed;
+            EndPass();
         }
 
         TimeSpan took = Stopwatch.GetElapsedTime(started);
@@ -298,6 +380,7 @@ internal sealed class RecordReclaim
         }
 
         keptTombstones |= at.Main < passTrimmed;
+        keptErasable |= at.Main < passErases;
         return true;
     }
 

@@ -166,7 +166,7 @@ internal static class WriteCauses
             WriteCause.Disk,
             member,
             $"The write waited {Text(took)} for the disk of {Placed(report, member)}.",
-            $"If that is too slow, give the data directory of {member} a faster disk, or one that no other program uses."
+            $"Run loom doctor: it names an application that floods the cluster. Otherwise give the data directory of {member} a faster disk, or one that no other program uses."
         );
 
     private static WriteReport Network(WriteReport report, string member, TimeSpan took) =>

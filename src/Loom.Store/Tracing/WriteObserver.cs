@@ -29,6 +29,8 @@ internal sealed class WriteObserver : IDisposable
 
     public Recordings Recordings { get; } = new();
 
+    public TopWriters Writers { get; } = new();
+
     public SlowestWritesRpc Slowest { get; }
 
     /// <summary>The write is applied here. The state may have refused it: it took its time all the same.</summary>

@@ -239,7 +239,9 @@ public sealed class FormedClustersTests
         FormingMember restored = new(Old[0].Name, 99, Old, "t", origin: 7);
         Assert.That(
             new[] { restored.Dial(serving[1]).Reason, serving[1].Dial(restored).Reason },
-            Has.All.Contains($"empty the directory of {restored.Name}, and start it without --restore-from")
+            Has.All.Contains(
+                $"For {restored.Name} to join it, start it with a new, empty directory, and without --restore-from"
+            )
         );
     }
 

@@ -101,10 +101,7 @@ internal sealed class LogDamageTests
         {
             Assert.That(refused.File, Is.EqualTo($"{Directory}/0000000000000002.log"));
             Assert.That(refused.Offset, Is.InRange(8192, 8192 + 60));
-            Assert.That(
-                refused.Message,
-                Does.Contain("Restore a backup").And.Contain("start again with the same flags")
-            );
+            Assert.That(refused.Message, Does.Contain("Keep the data directory").And.Contain("restore a backup"));
         });
     }
 

@@ -117,6 +117,52 @@ public sealed class FailoverTests
         Assert.That((cluster.Leader?.Replica.Core.IsConfirmed, Term), Is.EqualTo((true, term + 1)));
     }
 
+    [TestCase(1100, true)]
+    [TestCase(1100, false)]
+    [TestCase(5000, true)]
+    [TestCase(5000, false)]
+    public void However_slow_the_disks_are_a_write_commits_within_ten_flushes(int flush, bool comesBack)
+    {
+        Start((_, _) => 2);
+        Array.ForEach(cluster.Nodes, node => node.FlushMilliseconds = flush);
+        for (int i = 0; i < 4; i++)
+        {
+            leader.Propose(1);
+            cluster.Run(2 * flush);
+        }
+
+        long term = Term;
+        leader.PausedUntil = cluster.Now + (400 * ReplicaCluster.Millisecond);
+        leader.Alive = comesBack;
+        cluster.Run(2 * flush);
+        int waited = 2 * flush;
+        for (
+            ;
+            waited < 40 * flush && !(cluster.Leader?.Replica.Core.IsConfirmed == true && (comesBack || Term > term));
+            waited += 100
+        )
+        {
+            cluster.Run(100);
+        }
+
+        Assert.That(waited, Is.AtMost(10 * flush));
+        term = Term;
+        cluster.Run(10 * flush);
+        Assert.That((cluster.Leader?.Replica.Core.IsConfirmed, Term), Is.EqualTo((true, term)), "and the leader stays");
+    }
+
+    [Test]
+    public void An_election_ends_also_if_the_disks_have_become_slow_just_before_it()
+    {
+        Start((_, _) => 2);
+        Array.ForEach(cluster.Nodes, node => node.FlushMilliseconds = 5000);
+        leader.Alive = false;
+
+        cluster.Run(120_000);
+
+        Assert.That(cluster.Leader?.Replica.Core.IsConfirmed, Is.True);
+    }
+
     [Test]
     public void A_killed_process_is_noticed_at_once()
     {

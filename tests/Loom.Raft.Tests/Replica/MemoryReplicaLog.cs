@@ -55,7 +55,8 @@ internal sealed class MemoryReplicaLog : IReplicaLog
 
     public long TermAt(long index) => index == BaseIndex ? current.BaseTerm : current[index].Term;
 
-    public long DamagedIndex => 0;
+    /// <summary>Reads end before this entry. It is 0 if none is damaged.</summary>
+    public long DamagedIndex { get; set; }
 
     public void Patch(IReadOnlyList<Entry> copies) { }
 
@@ -69,7 +70,7 @@ internal sealed class MemoryReplicaLog : IReplicaLog
     {
         List<Entry> read = new();
         long bytes = 0;
-        for (long index = from; index <= to; index++)
+        for (long index = from; index <= to && index != DamagedIndex; index++)
         {
             Entry entry = current[index];
             bytes += entry.Body.Length;

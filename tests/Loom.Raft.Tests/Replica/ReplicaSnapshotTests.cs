@@ -55,6 +55,28 @@ public sealed class ReplicaSnapshotTests
         Assert.That(writer.Machine.Seen.Count(n => n == 5), Is.EqualTo(1));
     }
 
+    /// <summary>L11. Only one seed in about ten thousand comes to this.</summary>
+    [Test]
+    public void A_damaged_entry_that_the_others_have_only_in_their_states_is_replaced_by_a_snapshot()
+    {
+        ReplicaCluster cluster = Cutting();
+        ReplicaNode leader = cluster.WaitForLeader();
+        ReplicaNode damaged = cluster.Follower;
+        cluster.Settle(damaged);
+        long entry = damaged.Log.LastIndex + 1;
+        damaged.Log.DamagedIndex = entry;
+        leader.Propose(5);
+        cluster.Until(() => damaged.Replica.Core.Commit >= entry);
+        cluster.Run(1000);
+        Assert.That((damaged.Replica.Applied, damaged.Installed), Is.EqualTo((entry - 1, 0)));
+
+        CorruptionException damage = new("segment", 0, "its checksum is wrong", "Repair it.");
+        damaged.Handle(new EntriesFetched(entry, entry, [], HighestBase: entry, AllResponded: true, damage));
+
+        cluster.Until(() => damaged.Installed == 1);
+        Assert.That(damaged.Machine.Seen, Does.Contain(5));
+    }
+
     [Test]
     public void A_barrier_waits_until_the_state_is_there()
     {

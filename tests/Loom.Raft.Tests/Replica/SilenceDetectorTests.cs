@@ -90,7 +90,7 @@ public sealed class SilenceDetectorTests
             }
 
             Assert.That(timeout.Current / Millisecond, Is.EqualTo(source < 2 ? 446 : 1000).Within(3));
-            timeout.Expired();
+            timeout.NoteFalseAlarm(timeout.Current);
         }
     }
 

@@ -59,9 +59,7 @@ public sealed class FurtherLossesTests
     [TestCase("You can lose any two members.")]
     [TestCase("You can lose any one datacenter plus one more node.")]
     [TestCase("No failure can be survived: m1 is the only voter.")]
-    [TestCase(
-        "m3 does not count now. You can lose any one more voter. With all members well: You can lose any one member."
-    )]
+    [TestCase("m3 does not count now. You can lose any one more voter.")]
     public void The_test_above_notices_a_wrong_sentence(string sentence) =>
         Assert.That(
             new LossClaims(Placements.Of(PlacementGoal.Majority, "a b c"), [Id(3)], []).Refute(sentence),

@@ -124,10 +124,22 @@ public sealed class LeaderPlacementTests
         LeaderPlacement placement = new([], 60 * Second, Second, members);
         for (int second = 0; second <= 60; second++)
         {
+            // Only a second miss tells such a link from a cut that has healed. Until then the leader hears the member too.
+            peers[3] = second <= 6 ? (now, All) : peers[3];
             Assert.That(Cut(placement, second % 6 == 0 ? 0b011 : All), Is.Null);
         }
 
         Assert.That(SecondsOfCut(placement), Is.EqualTo(10));
+    }
+
+    [Test]
+    public void A_voter_whose_one_cut_has_healed_takes_over_as_soon_as_any()
+    {
+        LeaderPlacement placement = new([], 60 * Second, Second, members);
+        peers[3] = (now, All);
+        Assert.That(Cut(placement, 0b011), Is.Null);
+
+        Assert.That(SecondsOfCut(placement), Is.EqualTo(3));
     }
 
     [Test]

@@ -19,11 +19,11 @@ internal sealed partial class LossClaims(
     private readonly MemberId[] voters = [.. configuration.Voters.Union(configuration.OutgoingVoters)];
 
     /// <summary>The first loss that the sentence gets wrong; null: it is true.</summary>
-    public string? Refute(string sentence)
-    {
-        string[] parts = sentence.Split("With all members well: ");
-        return parts.Length == 1 ? RefuteWhole(sentence, cuts) : RefuteNow(parts[0]) ?? RefuteWhole(parts[1], []);
-    }
+    public string? Refute(string sentence) =>
+        sentence.Contains(" count now", StringComparison.Ordinal)
+        || sentence.Contains("do not hear each other", StringComparison.Ordinal)
+            ? RefuteNow(sentence)
+            : RefuteWhole(sentence, cuts);
 
     private string? RefuteNow(string sentence) =>
         sentence.Contains("No write can be committed now.", StringComparison.Ordinal)

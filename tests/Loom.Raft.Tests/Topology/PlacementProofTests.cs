@@ -38,17 +38,17 @@ public sealed class PlacementProofTests
     [TestCase(
         "a b c",
         new[] { 3 },
-        "m3 does not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes. With all members well: You can lose any one datacenter."
+        "m3 does not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes."
     )]
     [TestCase(
         "a b c d e",
         new[] { 2, 3 },
-        "m2, m3 do not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes. With all members well: You can lose any two datacenters."
+        "m2, m3 do not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes."
     )]
     [TestCase(
         "a b c d e",
         new[] { 2 },
-        "m2 does not count now: cut off from the leader, or behind. You can lose any one more voter. With all members well: You can lose any two datacenters."
+        "m2 does not count now: cut off from the leader, or behind. You can lose any one more voter."
     )]
     [TestCase("a b c ~c", new[] { 4 }, "You can lose any one datacenter.")]
     public void Voters_that_are_missing_now_are_no_reserve(string members, int[] missing, string sentence) =>

@@ -66,6 +66,15 @@ internal sealed class ClockComparisonTests
     }
 
     [Test]
+    public void A_pause_shorter_than_a_lease_is_seen_too([Values] bool holdsUpPong)
+    {
+        Link link = new();
+        _ = link.After(60);
+        link.Pause(300 * Millisecond, isOwn: false, holdsUpPong);
+        Assert.That(link.After(20).Pause?.Lost / 1e9, Is.EqualTo(0.3).Within(0.1));
+    }
+
+    [Test]
     public void Another_process_begins_anew()
     {
         Link link = new();

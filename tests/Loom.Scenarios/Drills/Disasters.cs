@@ -10,7 +10,9 @@ namespace Loom.Scenarios.Drills;
 /// </summary>
 internal sealed class Disasters(Site site, int seed)
 {
-    public const int Kinds = 8;
+    public const int Kinds = 15;
+
+    private const int FirstSick = 12;
 
     private readonly Random random = new(seed);
     private readonly ProcessCluster cluster = site.Cluster;
@@ -18,6 +20,9 @@ internal sealed class Disasters(Site site, int seed)
     // The members whose directories are up to date, and a revision that each of them has.
     private List<MemberProcess> holders = [.. site.Cluster.Members];
     private long held;
+
+    /// <summary>Whether this seed needs disks and links that can be made sick.</summary>
+    public static bool IsSick(int seed) => seed % Kinds >= FirstSick;
 
     /// <summary>In half of the drills the logs have lost their first entries, so they cannot rebuild a state.</summary>
     public async Task PrepareAsync()
@@ -35,6 +40,7 @@ internal sealed class Disasters(Site site, int seed)
 
     public async Task StrikeAsync()
     {
+        Mishaps mishaps = new(site, random);
         Func<Task>[] mild = [DamageAsync, WrongDateAsync, FailedUpgradeAsync];
         Func<Task>[] all =
         [
@@ -45,9 +51,19 @@ internal sealed class Disasters(Site site, int seed)
             () => LoseDisksAsync(1),
             () => GoBackAsync(1),
             .. mild[1..],
+            mishaps.WrongDeleteAsync,
+            mishaps.GarbageAsync,
+            OldMemberReturnsAsync,
+            mishaps.DeletedFilesAsync,
+            mishaps.StalledDiskAsync,
+            mishaps.SlowDisksAsync,
+            mishaps.LargePacketsAsync,
         ];
         Func<Task> first = all[seed % Kinds];
         Func<Task>? second = seed / Kinds % 2 == 1 ? mild[random.Next(mild.Length)] : null;
+
+        // A mishap needs all members running, and damage before it could leave a value that only the operator mends.
+        second = seed % Kinds >= 8 && second == mild[0] ? null : second;
 
         // Damage comes last, because it must know which members hold the data.
         Func<Task>[] drawn =
@@ -107,21 +123,41 @@ internal sealed class Disasters(Site site, int seed)
         await cluster.WaitUntilServingAsync();
     }
 
-    private async Task LoseDisksAsync(int count)
+    private Task LoseDisksAsync(int count) => LoseDisksAsync(Draw(count), keepsFirstAs: null);
+
+    private async Task LoseDisksAsync(MemberProcess[] victims, string? keepsFirstAs)
     {
-        MemberProcess[] victims = Draw(count);
+        int count = victims.Length;
         holders = [.. holders.Except(victims)];
 
         // With all disks lost, the observer has the newest copy.
         long observed = await ObserverRevisionAsync();
         long kept = count == 3 ? observed : await RevisionOfAllAsync(holders);
         Array.ForEach(victims, victim => victim.Kill());
+        if (keepsFirstAs is not null)
+        {
+            Copy(victims[0].DataDirectory, keepsFirstAs);
+        }
+
         Array.ForEach(victims, victim => Directory.Delete(victim.DataDirectory, recursive: true));
         site.Note($"DISASTER: the disks of {Names(victims)} are lost");
         if (count > 1)
         {
             site.Fleet.Excuse(kept, observed);
         }
+    }
+
+    /// <summary>Two machines lose their power, the operator recovers without them, and then one comes back with its old disk.</summary>
+    private async Task OldMemberReturnsAsync()
+    {
+        MemberProcess[] victims = Draw(2);
+        string old = victims[0].DataDirectory + ".old";
+        await LoseDisksAsync(victims, keepsFirstAs: old);
+        await new Operator(site).WorkAsync();
+        await site.Fleet.UntilWritesAsync(20);
+        victims[0].Kill();
+        victims[0].DataDirectory = old;
+        site.Note($"DISASTER: {victims[0].Name} is back with the disk of the old cluster");
     }
 
     private async Task<long> ObserverRevisionAsync()

@@ -20,17 +20,18 @@ public sealed class DrillTests
             .ToArray()
             is [int first, int last]
             ? Enumerable.Range(first, last - first + 1)
-            : Enumerable.Range(0, TestRun.IsThorough ? 2 * Disasters.Kinds : 4);
+            : Enumerable.Range(0, TestRun.IsThorough ? Disasters.Kinds + 8 : 4);
 
     [TestCaseSource(nameof(Seeds))]
     public async Task The_advice_of_Loom_leads_back_to_a_cluster_with_all_that_had_a_copy(int seed)
     {
-        await using Site site = new();
+        await using Site site = new(Disasters.IsSick(seed));
         try
         {
             await site.StartAsync();
             Disasters disasters = new(site, seed);
             await disasters.PrepareAsync();
+            await using ProbeAudit probes = new(site.Cluster);
             await disasters.StrikeAsync();
             await new Operator(site).WorkAsync();
             await site.Fleet.AuditWritesAsync(site.Cluster, withObserver: false);
@@ -40,6 +41,7 @@ public sealed class DrillTests
             await new Operator(site).WorkAsync();
             await site.Fleet.AuditWritesAsync(site.Cluster, withObserver: true);
             await site.Fleet.AuditWatchesAsync();
+            Assert.That(probes.Lies, Is.Empty);
         }
         catch (Exception e) when (e is not IgnoreException)
         {

@@ -31,6 +31,12 @@ internal sealed partial class Operator(Site site)
         {
             StartStopped();
             (bool isWell, Finding[] findings) = await ExamineAsync();
+            if (isWell && site.Undo is { } undo)
+            {
+                site.Undo = null;
+                _ = await RequireAsync([.. undo, "--yes", "--timeout", "60s", "--endpoints", Endpoints]);
+            }
+
             if (isWell && (await site.RunAsync("doctor", "--hashes", "--endpoints", Endpoints)).Code == 0)
             {
                 return;
@@ -70,6 +76,16 @@ internal sealed partial class Operator(Site site)
     {
         foreach (MemberProcess member in cluster.Members.Where(member => !member.IsRunning))
         {
+            if (
+                member.Error.Contains(
+                    "To join the new cluster, start this member with an empty directory",
+                    StringComparison.Ordinal
+                )
+            )
+            {
+                member.DataDirectory += ".empty";
+            }
+
             site.Note($"starts {member.Name}{(member.ShouldRun ? $", which has ended: {member.Tail(1)}" : "")}");
             cluster.Start(member);
         }
@@ -119,6 +135,12 @@ internal sealed partial class Operator(Site site)
                 finding,
                 file.Value
             ),
+            { Code: "writes-stalled" } when Names(finding, "Check the disk") => MendAsync(() =>
+                cluster[finding.Members[0]].Disk?.Mend()
+            ),
+            { Code: "writes-stalled" } when Names(finding, "large packets") => MendAsync(MendLinks),
+            { Code: "link-cut" or "link-one-way" or "member-cut-off" or "member-down" } when site.Relays is not null =>
+                MendAsync(MendLinks),
             _ when finding.Seen.Contains("--restore-from", StringComparison.Ordinal) => RestoreAsync(finding),
             _ when finding.Seen.Contains("loom recover", StringComparison.Ordinal)
                     && cluster.Members.All(member => member.IsRunning) => RecoverAsync(),
@@ -127,6 +149,14 @@ internal sealed partial class Operator(Site site)
         await (work ?? Task.CompletedTask);
         return work is not null;
     }
+
+    private static Task MendAsync(Action mend)
+    {
+        mend();
+        return Task.CompletedTask;
+    }
+
+    private void MendLinks() => cluster.Members.ToList().ForEach(member => site.Relays?[member].DropLargePacketsOf(0));
 
     private async Task MendKeyAsync(Finding finding)
     {
@@ -265,5 +295,5 @@ internal sealed partial class Operator(Site site)
 
     private sealed record Report(Finding[] Findings);
 
-    private sealed record Finding(string Code, string Severity, string Seen, string Fix);
+    private sealed record Finding(string Code, string Severity, string Seen, string Fix, string[] Members);
 }

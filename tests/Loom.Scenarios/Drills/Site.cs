@@ -12,10 +12,19 @@ internal sealed class Site : IAsyncDisposable
     private readonly ConcurrentQueue<string> journal = [];
     private readonly Stopwatch age = Stopwatch.StartNew();
 
-    public Site()
+    /// <param name="isSick">The members run below disks and behind links that can be made sick.</param>
+    public Site(bool isSick)
     {
         string[] flags = ["--snapshot-count", "2000", "--backup-schedule", "10s", "--backup-dir", Backups];
         Cluster.Members.ToList().ForEach(member => member.Options = flags);
+        if (isSick)
+        {
+            Relays = new PeerRelays(Cluster);
+            Cluster
+                .Members.ToList()
+                .ForEach(member => member.Disk = new(Path.Combine(Cluster.Root, member.Name + ".rules")));
+        }
+
         Fleet = new([.. Cluster.Members.Select(member => member.ClientUrl)], ObserverUrl);
     }
 
@@ -26,6 +35,11 @@ internal sealed class Site : IAsyncDisposable
     public string ObserverUrl { get; } = $"http://127.0.0.1:{FreePorts.Take()}";
 
     public Fleet Fleet { get; }
+
+    public PeerRelays? Relays { get; }
+
+    /// <summary>The command with which a mistake is undone. No doctor can see a mistake, so a person must tell the operator.</summary>
+    public string[]? Undo { get; set; }
 
     public string Backups => Path.Combine(Cluster.Root, "backups");
 
@@ -76,5 +90,6 @@ internal sealed class Site : IAsyncDisposable
         await Fleet.DisposeAsync();
         Observer.Dispose();
         Cluster.Dispose();
+        Relays?.Dispose();
     }
 }

@@ -81,7 +81,7 @@ public sealed class FollowingTests
     }
 
     [Test]
-    public async Task A_fleet_follows_a_recovery_although_an_old_member_still_responds()
+    public async Task A_fleet_follows_a_recovery_and_the_old_member_that_is_left_stops()
     {
         await using Site site = await ThreeAsync();
         ILoomStore[] fleet = [await site.ObserveAsync(), await site.ConnectAsync()];
@@ -103,7 +103,7 @@ public sealed class FollowingTests
         await PutAsync(fleet[0], "k/observer");
         await PutAsync(fleet[1], "k/client");
         await HoldsAsync(fleet, "k/client", "k/kept", "k/observer");
-        Assert.That(site.Cluster["south"].IsRunning);
+        await Wait.UntilAsync(() => !site.Cluster["south"].IsRunning);
     }
 
     /// <summary>A busy machine only makes the wait longer, so the bound cannot fail by chance.</summary>

@@ -47,7 +47,7 @@ internal sealed class ClusterAdviceTests
         // "Delete the data directory of a wrong member and start it again": here while writes are stopped.
         Assert.That(
             Advice.Of(1024),
-            Does.Contain("One at a time, delete the data directory of a wrong member and start it again")
+            Does.Contain("One at a time, move the data directory of a wrong member aside, and start it again")
                 .And.Contain("loom doctor --hashes")
         );
         cluster.Start(2);
@@ -162,7 +162,7 @@ internal sealed class ClusterAdviceTests
             File.Delete(Path.Combine(data, "raft", "synced"));
             CommandRun verify = await CommandRun.OfAsync("verify", data);
             Assert.That(verify.Code, Is.EqualTo(1));
-            Assert.That(verify.Output, Does.Contain("Restore a backup"));
+            Assert.That(verify.Output, Does.Contain("restore a backup"));
 
             Assert.That(Advice.Of(1020), Does.Contain("loom backup restore FILE"));
             Directory.Move(data, data + ".old");

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Loom.Server.Cli.Data;
 using Loom.TestNodes;
@@ -19,24 +20,24 @@ internal sealed class HistoryAndDiffTests : WithNode
         const string Newest = "6\tPUT\t1\t3\n5\tDELETE\t0\t\n";
 
         Assert.That(
-            await LoomAsync("history a"),
+            await WithoutTimesAsync("history a"),
             Is.EqualTo(new CommandRun(0, Newest + "3\tPUT\t2\t2\n2\tPUT\t1\t1\n", ""))
         );
         Assert.That(
-            await LoomAsync("history a --limit 2"),
+            await WithoutTimesAsync("history a --limit 2"),
             Is.EqualTo(new CommandRun(0, Newest, "note: there are older changes; --rev 3 shows them\n"))
         );
-        Assert.That((await LoomAsync("history a --rev 3 --limit 1")).Output, Is.EqualTo("3\tPUT\t2\t2\n"));
-        Assert.That((await LoomAsync("history none")).Code, Is.EqualTo(3));
+        Assert.That((await WithoutTimesAsync("history a --rev 3 --limit 1")).Output, Is.EqualTo("3\tPUT\t2\t2\n"));
+        Assert.That((await WithoutTimesAsync("history none")).Code, Is.EqualTo(3));
 
         await CompactAsync(4);
         Assert.That(
-            await LoomAsync("history a"),
+            await WithoutTimesAsync("history a"),
             Is.EqualTo(
                 new CommandRun(0, Newest + "3\tPUT\t2\t2\n", "note: the history up to revision 4 is compacted\n")
             )
         );
-        Assert.That((await LoomAsync("history a --rev 3")).Error, Does.StartWith("error LOOM1012"));
+        Assert.That((await WithoutTimesAsync("history a --rev 3")).Error, Does.StartWith("error LOOM1012"));
         await CompactAsync(6);
         Assert.That(
             (await LoomAsync("history a -o json")).Output,
@@ -140,5 +141,12 @@ internal sealed class HistoryAndDiffTests : WithNode
             Assert.That(said, Does.Not.Contain("offset"));
             Assert.That(await File.ReadAllTextAsync(shell.At("value")), Is.EqualTo(after));
         }
+    }
+
+    /// <summary>Removes the second column of a history, which must be a time, or "-" for a compacted revision.</summary>
+    private async Task<CommandRun> WithoutTimesAsync(string line)
+    {
+        CommandRun run = await LoomAsync(line);
+        return run with { Output = Regex.Replace(run.Output, @"\t(20[-\d]{8}T[:\d]{8}Z|-)\t", "\t") };
     }
 }

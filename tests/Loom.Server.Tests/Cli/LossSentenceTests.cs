@@ -33,7 +33,7 @@ internal sealed class LossSentenceTests
         Assert.That(
             LossSentence.Of([East, West, South, Standby], [West], "majority"),
             Is.EqualTo(
-                "west1 does not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes. With all members well: You can lose any one datacenter."
+                "west1 does not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes."
             )
         );
 

@@ -25,13 +25,14 @@ internal sealed class ServeSettingsTests
         });
     }
 
-    [TestCase("", 0, 0)]
+    [TestCase("", 24 * 3600, 0)]
+    [TestCase("--auto-compaction-retention=0", 0, 0)]
     [TestCase("--auto-compaction-retention 1", 3600, 0)]
     [TestCase("--auto-compaction-retention=72h", 72 * 3600, 0)]
     [TestCase("--auto-compaction-mode periodic --auto-compaction-retention=1h30m", 5400, 0)]
     [TestCase("--auto-compaction-retention=1000", 1000 * 3600, 0)]
     [TestCase("--auto-compaction-mode=revision --auto-compaction-retention=1000", 0, 1000)]
-    [TestCase("--auto-compaction-mode=revision", 0, 0)]
+    [TestCase("--auto-compaction-mode=revision", 24 * 3600, 0)]
     public void Automatic_compaction_is_written_as_for_etcd(string arguments, int seconds, long revisions)
     {
         ServeSettings settings = From(arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries));

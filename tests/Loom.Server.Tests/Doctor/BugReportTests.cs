@@ -51,6 +51,9 @@ internal sealed class BugReportTests
         string[] east = ["--endpoints", cluster.Endpoint(0)];
         string[] secrets = [Secret, File.ReadLines(tls["peer.key"]).ElementAt(1), await KeepSecretsAsync(embedded)];
 
+        CommandRun saved = await CommandRun.OfAsync(["backup", "save", cluster.At("backup"), .. east, .. Root]);
+        Assert.That(saved.Code, Is.Zero, saved.Error);
+
         // A node and an application with the same settings do not differ, and the application needs no client port.
         await DoctorRun.UntilAsync(run => run.IsWell(3), [.. east, .. Root]);
         await RefusesAllButRootAsync(cluster.At("refused.tar.gz"), east);
@@ -227,8 +230,6 @@ internal sealed class BugReportTests
             Name = ServedCluster.Name(2),
             DataDirectory = cluster.At(ServedCluster.Name(2)),
             ClusterToken = Token,
-            // As on the nodes. By default an application keeps one hour.
-            AutoCompactionPeriod = TimeSpan.Zero,
             PasswordCost = 4,
             ElectionTimeout = TimeSpan.FromSeconds(3),
             RequestTimeout = TimeSpan.FromMinutes(1),

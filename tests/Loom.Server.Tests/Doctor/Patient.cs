@@ -142,6 +142,7 @@ internal sealed class Patient
                 {
                     Time = Now,
                     UsersEnabled = false,
+                    GaveBackup = true,
                     Port = new PortReport { Settings = new() { ["max-request-bytes"] = "1572864" } },
                     Disk = new DiskReport
                     {

@@ -174,6 +174,13 @@ internal sealed class RulesTests
         ("quota near", p => p.Everywhere(m => m.SizeInUseBytes = 1600 * MiB), "Warning quota-near"),
         ("the smallest quota", p => p["c"].QuotaBytes = 100 * MiB, "Critical quota-reached"),
         ("half is history", p => p.Everywhere(m => (m.Keys, m.Root!.Versions) = (1000, 2000)), ""),
+        ("no backup", p => p.Everywhere(m => (m.Keys, m.Root!.GaveBackup) = (1, false)), "Warning no-backups"),
+        ("no backup of nothing", p => p.Everywhere(m => m.Root!.GaveBackup = false), ""),
+        ("stalled", p => p["b"].Stall = "Its disk has stalled.", "Critical writes-stalled b"),
+        ("half of the writes", p => p["b"].Root!.TopWriter = new("bob", "a/", 5000, 50), ""),
+        ("most of the writes", p => p["b"].Root!.TopWriter = new("bob", "a/", 5000, 51), "Note writes-flood b"),
+        ("erasing", p => p["b"].Root!.PendingErase = 7, "Note erase-pending b"),
+        ("lost writes", p => p.Everywhere(m => m.Alarms = [new("LOSTWRITES", 0xb)]), "Critical writes-lost b"),
         ("most is history", p => p.Everywhere(m => (m.Keys, m.Root!.Versions) = (1000, 2001)), "Warning history-large"),
         ("little history", p => p.Everywhere(m => (m.SizeInUseBytes, m.Root!.Versions) = (63 * MiB, 2001)), ""),
         (

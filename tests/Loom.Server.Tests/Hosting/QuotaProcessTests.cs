@@ -1,4 +1,3 @@
-using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -25,7 +24,7 @@ internal sealed class QuotaProcessTests
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_store_at_its_quota_says_so_and_recovers_by_deleting_and_compacting()
+    public async Task A_store_at_its_quota_says_so_and_recovers_by_deleting()
     {
         Interop.Require("etcdctl");
         string url = $"http://127.0.0.1:{FreePorts.Take()}",
@@ -77,8 +76,6 @@ internal sealed class QuotaProcessTests
         Assert.That(Ctl(false, "get", "k1", "--keys-only"), Is.EqualTo("k1\n\n"));
 
         Assert.That(Ctl(false, "del", "k", "--prefix"), Does.Match("^[0-9]+\n$"));
-        long revision = (await kv.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("k") })).Header.Revision;
-        Ctl(false, "compaction", revision.ToString(CultureInfo.InvariantCulture));
         for (int i = 0; Ctl(false, "alarm", "list").Length > 0; i++)
         {
             Assert.That(i, Is.LessThan(1_200), "the alarm does not clear itself");

@@ -516,7 +516,7 @@ internal sealed class MemberProcess
             flush += cluster.Swarm.SlowFlushBy;
         }
 
-        After(flush, () => Flush(batch));
+        After(flush + member.SlowFlushBy, () => Flush(batch));
     }
 
     private void Flush(LogBatch batch)

@@ -8,6 +8,9 @@ namespace Loom.Simulation.Cluster;
 /// </summary>
 internal sealed class Progress(SimCluster cluster, ISimReplica member, int client)
 {
+    /// <summary>How long each attempt may take.</summary>
+    public long Timeout { get; init; } = 5 * cluster.Swarm.ElectionTimeout;
+
     public bool IsDone { get; private set; }
 
     public ClientOperation? Last { get; private set; }
@@ -29,10 +32,8 @@ internal sealed class Progress(SimCluster cluster, ISimReplica member, int clien
             cluster.Workload.Put(cluster.Workload.Keys - 1, client, member)
         );
         Last = operation;
-        SimMember.Ticket ticket = member.Propose(
-            cluster.Workload.Encode(operation),
-            5 * cluster.Swarm.ElectionTimeout,
-            completion => Completed(operation, completion)
+        SimMember.Ticket ticket = member.Propose(cluster.Workload.Encode(operation), Timeout, completion =>
+            Completed(operation, completion)
         );
         ticket.OnProcessEnd = () => Finish(operation, OperationStatus.Unknown);
     }

@@ -87,6 +87,9 @@ internal sealed class SimMember : IMemberView, ISimReplica
     /// <summary>Counts processes.</summary>
     public int Life { get; private set; }
 
+    /// <summary>What each flush of the log takes more, in ns.</summary>
+    public long SlowFlushBy { get; set; }
+
     public bool IsUp => process is not null;
 
     public bool HasListenedAt(string url) => addresses.Contains(url);

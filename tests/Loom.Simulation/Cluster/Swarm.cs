@@ -41,6 +41,9 @@ internal sealed record Swarm
     /// <summary>From this seed on, writes share entries (P7), and odd seeds add to a counter. Three in ten have observers again.</summary>
     public const ulong FirstWithSharedEntries = 6_000_000;
 
+    /// <summary>From this seed on, every fourth one loses its leader while all disks are slow (<see cref="SlowDisks"/>).</summary>
+    public const ulong FirstWithSlowDisks = 7_000_000;
+
     public DetectorKind Detector { get; init; }
 
     /// <summary>How long a write waits for others to join it, ns. 0: no write shares its entry.</summary>

@@ -54,7 +54,7 @@ internal sealed class LoomConfigurationTests
                     }
                 )
             );
-            Assert.That(options.AutoCompactionPeriod, Is.EqualTo(TimeSpan.FromHours(1)));
+            Assert.That(options.AutoCompactionPeriod, Is.EqualTo(TimeSpan.FromDays(1)));
             Assert.That(options.PeerTls!.TrustedCaFile, Is.EqualTo("/etc/loom/peer-ca.crt"));
         }
     }

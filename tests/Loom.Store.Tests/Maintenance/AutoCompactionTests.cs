@@ -4,8 +4,7 @@ using NUnit.Framework;
 namespace Loom.Store.Tests.Maintenance;
 
 /// <summary>
-/// A day of a store that gets one revision a second, in steps of a quarter of a second: what is compacted when, as etcd
-/// does it.
+/// A store that gets one revision a second, in steps of a quarter of a second: what is compacted when.
 /// </summary>
 internal sealed class AutoCompactionTests
 {
@@ -14,9 +13,9 @@ internal sealed class AutoCompactionTests
         Hour = 60 * Minute;
 
     [Test]
-    public void An_embedded_store_keeps_one_hour_unless_it_is_told_otherwise()
+    public void An_embedded_store_keeps_a_day_unless_it_is_told_otherwise()
     {
-        Assert.That(new LoomOptions().Copy().AutoCompactionPeriod, Is.EqualTo(TimeSpan.FromHours(1)));
+        Assert.That(new LoomOptions().Copy().AutoCompactionPeriod, Is.EqualTo(TimeSpan.FromHours(24)));
         Assert.That(
             new LoomOptions { AutoCompactionPeriod = TimeSpan.Zero }
                 .Copy()
@@ -27,112 +26,84 @@ internal sealed class AutoCompactionTests
         Assert.That((byCount.AutoCompactionPeriod, byCount.Errors().Count), Is.EqualTo((TimeSpan.Zero, 0)));
     }
 
-    [Test]
-    public void By_age_the_first_comes_after_one_period_and_then_one_every_period()
+    [TestCase(30, 33)]
+    [TestCase(24 * 60, 25 * 60)]
+    public void By_age_the_history_is_never_shorter_than_its_period_and_little_longer(int minutes, int mostMinutes)
     {
-        List<(long At, long Revision)> done = Run(new AutoCompaction(TimeSpan.FromMinutes(30), 0), 3 * Hour);
-        Assert.That(
-            done.Select(d => Math.Round(d.At / (double)Minute)),
-            Is.EqualTo(new double[] { 30, 60, 90, 120, 150, 180 })
-        );
-        foreach ((long at, long revision) in done)
-        {
-            long age = at - ((revision - 1) * Second);
-            Assert.That(
-                age,
-                Is.InRange(30 * Minute, (33 * Minute) + Second),
-                $"at {at / Minute} min: never younger than the period, older by at most one sample"
-            );
-        }
-    }
+        List<(long At, long Revision)> done = Run((TimeSpan.FromMinutes(minutes), 0), 3 * minutes * Minute);
 
-    [Test]
-    public void A_longer_period_is_compacted_every_hour()
-    {
-        List<(long At, long Revision)> done = Run(new AutoCompaction(TimeSpan.FromHours(5), 0), 9 * Hour);
-        Assert.That(done.Select(d => Math.Round(d.At / (double)Hour)), Is.EqualTo(new double[] { 5, 6, 7, 8, 9 }));
         Assert.That(
-            done.Select(d => d.At - ((d.Revision - 1) * Second)),
-            Is.All.InRange(5 * Hour, (5 * Hour) + (7 * Minute))
+            done.Select(one => one.At - ((one.Revision - 1) * Second)),
+            Is.All.InRange(minutes * Minute, (minutes * Minute) + Second)
+        );
+        Assert.That(
+            done.Zip(done.Skip(1), (one, next) => next.At - ((one.Revision - 1) * Second)),
+            Is.Not.Empty.And.All.AtMost((mostMinutes * Minute) + Second)
         );
     }
 
-    [Test]
-    public void By_count_all_but_the_newest_go_every_five_minutes()
-    {
-        List<(long At, long Revision)> done = Run(new AutoCompaction(TimeSpan.Zero, 100), 20 * Minute);
+    [TestCase(20, 0)]
+    [TestCase(0, 100)]
+    public void Restarts_do_not_stop_it(int seconds, long revisions) =>
         Assert.That(
-            done.Select(d => (d.At / Minute, d.Revision)),
+            Run((TimeSpan.FromSeconds(seconds), revisions), 20 * Minute, restartEvery: 15 * Second)[^1].Revision,
+            Is.GreaterThan(850)
+        );
+
+    [Test]
+    public void By_count_all_but_the_newest_go_about_every_five_minutes() =>
+        Assert.That(
+            Run((TimeSpan.Zero, 100), 20 * Minute).Select(one => (one.At / Minute, one.Revision)),
             Is.EqualTo(new[] { (5L, 201L), (10L, 501L), (15L, 801L), (20L, 1101L) })
         );
-    }
 
     [Test]
-    public void By_count_many_do_not_wait_for_the_five_minutes()
-    {
-        AutoCompaction compaction = new(TimeSpan.Zero, 1_000);
-        List<(long At, long Compacted)> done = [];
-        long compacted = -1;
-        for (long at = 0; at < 10 * Minute; at += Second)
-        {
-            if (compaction.Tick(at, leads: true, revision: at / Second * 2_500, compacted) is > 0 and long target)
-            {
-                compacted = target;
-                compaction.Done(at);
-                done.Add((at / Second, target));
-            }
-        }
-
-        Assert.That(done.Take(3), Is.EqualTo(new[] { (41L, 101_500L), (81L, 201_500L), (121L, 301_500L) }));
-        Assert.That(done, Has.Count.EqualTo(14));
-    }
+    public void By_count_many_do_not_wait_for_the_five_minutes() =>
+        Assert.That(
+            new AutoCompaction().Tick(0, (TimeSpan.Zero, 1_000), revision: 101_500, compacted: -1, _ => 0),
+            Is.EqualTo(100_500)
+        );
 
     [Test]
     public void What_is_off_or_has_nothing_new_asks_for_nothing()
     {
-        Assert.That(Run(new AutoCompaction(TimeSpan.Zero, 0), Hour), Is.Empty);
-        Assert.That(Run(new AutoCompaction(TimeSpan.Zero, 100_000), Hour), Is.Empty);
-        AutoCompaction idle = new(TimeSpan.FromMinutes(10), 0);
+        Assert.That(Run((TimeSpan.Zero, 0), Hour), Is.Empty);
+        Assert.That(Run((TimeSpan.Zero, 100_000), Hour), Is.Empty);
         Assert.That(
-            Enumerable.Range(0, 10_000).Select(i => idle.Tick(i * Second, leads: true, revision: 7, compacted: 7)),
-            Is.All.Zero
+            new AutoCompaction().Tick(Hour, (TimeSpan.FromMinutes(10), 0), revision: 7, compacted: 7, _ => 7),
+            Is.Zero
         );
     }
 
-    /// <summary>
-    /// A follower samples, too: when it comes to lead it needs no period of its own. And what failed is asked for again
-    /// a tenth of the interval later, not at every look.
-    /// </summary>
     [Test]
-    public void A_new_leader_goes_on_and_a_failure_is_tried_again_after_a_pause()
+    public void A_compaction_that_has_failed_is_tried_again_after_a_pause()
     {
-        AutoCompaction compaction = new(TimeSpan.FromMinutes(10), 0);
-        List<long> asked = [];
-        for (long at = 0; at <= 20 * Minute; at += Second)
-        {
-            if (compaction.Tick(at, leads: at > 15 * Minute, revision: at / Second, compacted: -1) > 0)
-            {
-                asked.Add(at / Second);
-            }
-        }
+        AutoCompaction compaction = new();
 
-        Assert.That(
-            asked,
-            Is.EqualTo(new long[] { (15 * 60) + 1, (16 * 60) + 1, (17 * 60) + 1, (18 * 60) + 1, (19 * 60) + 1 })
-        );
+        IEnumerable<int> asked = Enumerable
+            .Range(0, 20)
+            .Where(at => compaction.Tick(at * Second, (TimeSpan.FromMinutes(10), 0), 9, -1, _ => 5) > 0);
+
+        Assert.That(asked.ToList(), Is.EqualTo((int[])[0, 6, 12, 18]));
     }
 
-    private static List<(long At, long Revision)> Run(AutoCompaction compaction, long until)
+    private static List<(long At, long Revision)> Run(
+        (TimeSpan, long) kept,
+        long until,
+        long restartEvery = long.MaxValue
+    )
     {
         List<(long, long)> done = [];
+        AutoCompaction compaction = new();
         long compacted = -1;
         for (long at = 0; at <= until + Second; at += 250)
         {
-            if (compaction.Tick(at, leads: true, 1 + (at / Second), compacted) is > 0 and long revision)
+            compaction = at % restartEvery == 0 ? new() : compaction;
+            long RevisionOfAge(long age) => at < age ? 0 : 1 + ((at - age) / Second);
+            if (compaction.Tick(at, kept, RevisionOfAge(0), compacted, RevisionOfAge) is > 0 and long revision)
             {
                 Assert.That(revision, Is.GreaterThan(compacted));
                 done.Add((at, compacted = revision));
-                compaction.Done(at);
             }
         }
 

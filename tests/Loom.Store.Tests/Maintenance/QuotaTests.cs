@@ -15,7 +15,7 @@ internal sealed class QuotaTests
     private const long Quota = 100_000;
 
     [Test]
-    public async Task A_full_store_takes_deletes_and_compactions_and_is_open_again_by_itself()
+    public async Task A_full_store_takes_deletes_and_is_open_again_by_itself()
     {
         await using LoomStore store = ImmediateNode.OpenStore(
             out ImmediateNode node,
@@ -48,16 +48,8 @@ internal sealed class QuotaTests
 
         DeleteResult deleted = await store.DeleteAsync(new DeleteOperation(KeyRange.Prefix("k"u8.ToArray())));
         Assert.That(deleted.DeletedCount, Is.EqualTo(written));
-        Assert.That(
-            (
-                await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync("a"u8.ToArray(), new byte[1]))
-            )!.Code,
-            Is.EqualTo(LoomErrorCode.NoSpace),
-            "history is still there"
-        );
-        await store.Maintenance.CompactAsync(deleted.Revision);
         await OpenAgainAsync(store);
-        Assert.That(store.Status.Alarms, Is.Empty);
+        Assert.That(store.Status.CompactRevision, Is.EqualTo(deleted.Revision), "the history has given way");
         Assert.That(await FillAsync(store), Is.InRange(90, 97), "and the same fits again");
     }
 

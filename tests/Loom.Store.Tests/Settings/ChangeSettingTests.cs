@@ -58,7 +58,7 @@ public sealed class ChangeSettingTests
             Does.StartWith("The 7 revisions before revision 8 are compacted for good")
         );
         SettingChange made = await store.Cluster.ChangeSettingAsync("history", "1s");
-        Assert.That(made.Effect, Does.Contain("all history before the present revision 11"));
+        Assert.That(made.Effect, Does.StartWith("History older than 1s is compacted for good"));
         await Wait.UntilAsync(() => store.Status.CompactRevision.Number == 11);
     }
 

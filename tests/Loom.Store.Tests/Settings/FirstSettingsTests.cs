@@ -84,7 +84,9 @@ public sealed class FirstSettingsTests
         Assert.That(first.ReadLeaseDuration, Is.EqualTo(TimeSpan.Zero));
         Assert.That(
             string.Join(' ', first.Settings.Select(one => $"{one.Key}={one.Value}")),
-            Is.EqualTo("autopilot-failover-delay=30s autopilot-removal-delay=24h preferred-datacenters= quota=1GiB")
+            Is.EqualTo(
+                "autopilot-failover-delay=30s autopilot-removal-delay=24h preferred-datacenters= quota=1GiB read-lease-floor=off"
+            )
         );
     }
 }

@@ -67,9 +67,15 @@ internal sealed class AlarmTableTests
             new AllLeases([new Lease(4, 60, 9), new Lease(-1, 5, long.MaxValue)]),
             AuthState.Initial,
             5
-        );
+        )
+        {
+            Times = [new RevisionTime(12, 1000)],
+            EraseRevision = 5,
+        };
         MachineState decoded = MachineState.Decode(state.Encode());
         Assert.That((decoded.Revision, decoded.CompactRevision, decoded.Epoch), Is.EqualTo((12, 7, 5)));
+        Assert.That(decoded.EraseRevision, Is.EqualTo(5));
+        Assert.That(decoded.Times, Is.EqualTo(state.Times));
         Assert.That(decoded.Alarms.All, Is.EqualTo(state.Alarms.All));
         Assert.That(decoded.Leases.InOrder, Is.EqualTo(state.Leases.InOrder));
         const string Leases =
@@ -87,12 +93,16 @@ internal sealed class AlarmTableTests
         Assert.That(
             Convert.ToHexString(state.Encode()),
             Is.EqualTo(
-                "04"
+                "06"
                     + "0C00000000000000"
                     + "0700000000000000"
                     + "0500000000000000"
                     + "17000000"
                     + "3B000000"
+                    + "01000000"
+                    + "0500000000000000"
+                    + "0C00000000000000"
+                    + "E803000000000000"
                     + Alarms
                     + Leases
                     + Nobody
@@ -101,12 +111,14 @@ internal sealed class AlarmTableTests
         Assert.That(
             Convert.ToHexString(MachineState.Initial.Encode()),
             Is.EqualTo(
-                "04"
+                "06"
                     + "0100000000000000"
                     + "FFFFFFFFFFFFFFFF"
                     + "0000000000000000"
                     + "03000000"
                     + "07000000"
+                    + "00000000"
+                    + "0000000000000000"
                     + "01"
                     + "0000"
                     + "02"
@@ -124,7 +136,14 @@ internal sealed class AlarmTableTests
         AllLeases leases = new([new Lease(4, 60, 9, "b"), new Lease(5, 60, 9, "a")]);
         MachineState state = MachineState.Initial with { Leases = leases, Import = new ImportState(1, 2, 3) };
         const string Header =
-            "05" + "0100000000000000" + "FFFFFFFFFFFFFFFF" + "0000000000000000" + "03000000" + "41000000";
+            "07"
+            + "0100000000000000"
+            + "FFFFFFFFFFFFFFFF"
+            + "0000000000000000"
+            + "03000000"
+            + "41000000"
+            + "00000000"
+            + "0000000000000000";
         const string Owners = "0200" + "010061" + "010062";
         const string First = "0400000000000000" + "3C00000000000000" + "0900000000000000" + "0200";
         const string Second = "0500000000000000" + "3C00000000000000" + "0900000000000000" + "0100";
@@ -164,12 +183,12 @@ internal sealed class AlarmTableTests
 
         Assert.That(() => MachineState.Decode([.. good, 0]), Throws.TypeOf<RaftException>());
         Assert.That(
-            () => MachineState.Decode([6, .. good[1..]]),
+            () => MachineState.Decode([8, .. good[1..]]),
             Throws
                 .TypeOf<RaftException>()
                 .With.Property("Code")
                 .EqualTo(RaftErrorCode.CannotOpen)
-                .And.Message.Contains("format 6")
+                .And.Message.Contains("format 8")
         );
         Assert.That(
             () =>

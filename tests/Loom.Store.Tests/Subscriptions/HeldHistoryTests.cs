@@ -67,13 +67,11 @@ internal sealed class HeldHistoryTests : IAsyncDisposable
         await WriteOtherKeysAsync(20);
         await CompactedAsync(Position);
 
-        while (store.Status.SizeInUseBytes < 0.75 * Quota)
+        for (int written = 0; written < 3 * Quota; written += 10_000)
         {
             await store.PutAsync("other", new byte[10_000]);
         }
 
-        await CompactedAsync(store.Status.Revision.Number - 10);
-        Assert.That(store.Status.SizeInUseBytes, Is.LessThan(Quota / 10));
         Assert.That(store.Status.Alarms, Is.Empty);
         await RunOnceAsync();
         Assert.That(target.Copies, Has.Length.EqualTo(2));

@@ -80,7 +80,10 @@ function verdict({ verdict: { tone, headline, details }, members, alarms, leader
       !observer && !leader && otherPages().length > 0 ? h("p", "See what the other members say:", otherPages()) : null,
       tone !== "good" && autopilot && !activity.is_autopilot_idle ? h("p", `Autopilot: ${autopilot}`) : null,
       findings.map((text) => note("bad", text)),
-      members.flatMap(({ name, report }) => (report?.warnings ?? []).map((text) => note("warn", `${name}: ${text}`))),
+      members.map(({ name, report }) => report?.stall && note("bad", `${name}: ${report.stall}`)),
+      members.flatMap(({ name, report }) =>
+        (report?.warnings ?? []).map((text) => note(report.has_lost_values ? "bad" : "warn", `${name}: ${text}`)),
+      ),
     ),
   );
 }

@@ -8,8 +8,15 @@ namespace Loom.AspNetCore.Etcd.Translation;
 /// </summary>
 internal static class AlarmTranslation
 {
-    /// <summary>All alarms, in a stable order.</summary>
-    public static IEnumerable<Wire.AlarmMember> All(IReadOnlyList<Alarm> alarms) => alarms.Select(Of).Distinct();
+    /// <summary>
+    /// The type under which Loom's own command disarms LOSTWRITES. etcd has no such alarm, and its clients take each alarm
+    /// for a reason to stop. So no list shows it.
+    /// </summary>
+    public const Wire.AlarmType LostWrites = (Wire.AlarmType)100;
+
+    /// <summary>All alarms that etcd's clients know, in a stable order.</summary>
+    public static IEnumerable<Wire.AlarmMember> All(IReadOnlyList<Alarm> alarms) =>
+        alarms.Where(alarm => alarm.Kind != AlarmKind.LostWrites).Select(Of).Distinct();
 
     /// <summary>Those of a type; NONE: all.</summary>
     public static IEnumerable<Wire.AlarmMember> Only(Wire.AlarmType type, IReadOnlyList<Alarm> alarms) =>
@@ -23,6 +30,7 @@ internal static class AlarmTranslation
             {
                 AlarmKind.NoSpace or AlarmKind.LowDisk => Wire.AlarmType.Nospace,
                 AlarmKind.Corrupt => Wire.AlarmType.Corrupt,
+                AlarmKind.LostWrites => LostWrites,
                 _ => throw new ArgumentOutOfRangeException(nameof(alarm)),
             },
         };
@@ -36,6 +44,7 @@ internal static class AlarmTranslation
         {
             Wire.AlarmType.Nospace => raises ? [AlarmKind.NoSpace] : [AlarmKind.NoSpace, AlarmKind.LowDisk],
             Wire.AlarmType.Corrupt => [AlarmKind.Corrupt],
+            LostWrites when !raises => [AlarmKind.LostWrites],
             _ => raises ? [0] : [],
         };
 
@@ -44,6 +53,7 @@ internal static class AlarmTranslation
         {
             Wire.AlarmType.Nospace => "NOSPACE",
             Wire.AlarmType.Corrupt => "CORRUPT",
+            LostWrites => "LOSTWRITES",
             _ => "NONE",
         };
 }

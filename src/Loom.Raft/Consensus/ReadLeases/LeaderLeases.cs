@@ -200,7 +200,9 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
             }
             else if (lease.Received >= lease.Due.Index)
             {
-                lease.Due = (state.Log.LastIndex, state.Now + (state.ReadLeaseDuration / 4));
+                // A far holder is not a slow one: no receipt can come sooner than its best round trip.
+                long roundTrip = replicator.Find(lease.Holder)?.LeastRoundTripNanoseconds ?? 0;
+                lease.Due = (state.Log.LastIndex, state.Now + Math.Max(state.ReadLeaseDuration / 4, 2 * roundTrip));
             }
             else if (state.Now >= lease.Due.At)
             {

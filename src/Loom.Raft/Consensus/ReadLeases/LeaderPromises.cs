@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Quorums;
 
 namespace Loom.Raft.Consensus.ReadLeases;
@@ -63,7 +64,8 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
             }
         }
 
-        needed = LeaseMargin.Lengthen(longest);
+        long floor = ClusterSettings.ReadLeaseFloorOf(state.Quorum.Configuration).Ticks * 100;
+        needed = Math.Max(floor, LeaseMargin.Lengthen(longest));
     }
 
     /// <summary>A round begins. The leader promises too.</summary>

@@ -114,7 +114,7 @@ internal sealed class RecoverCommand
         );
         RecoverText.WriteMade(session.Data, survivors, plan, made);
         RestoreCommand.Warn(session, made);
-        Advise(session, made, SameFor(parsed, options));
+        Advise(session, made, SameFor(parsed, options), options.ClusterToken, isCopy: parsed.GetValue(bump) == 0);
         return ExitCode.Ok;
     }
 
@@ -158,7 +158,7 @@ internal sealed class RecoverCommand
             parsed.GetValue(bump) == LoomBackup.DefaultRevisionBump ? "" : $" --bump-revision {parsed.GetValue(bump)}"
         );
 
-    private static void Advise(CommandSession session, LoomRestoreReport made, string same)
+    private static void Advise(CommandSession session, LoomRestoreReport made, string same, string token, bool isCopy)
     {
         foreach (Member other in made.Configuration.Members.Where(one => one.Name != made.MemberName))
         {
@@ -167,6 +167,21 @@ internal sealed class RecoverCommand
             );
         }
 
+        if (isCopy)
+        {
+            string list = string.Join(
+                ',',
+                made.Configuration.Members.Select(one => RecoverText.ListEntry(one.Name, one))
+            );
+            session.Note(
+                $"note: with --bump-revision 0 this is a copy, which replaces no cluster. To read it beside the old one, run: loom serve --name {made.MemberName} --data-dir {made.DataDirectory} --initial-cluster {list} --initial-cluster-token {token} --listen-client-urls http://127.0.0.1:FREEPORT"
+            );
+            return;
+        }
+
+        session.Note(
+            "note: the new cluster takes the place of the old one, whose members stop for good when they hear it. To only read old data beside a cluster that serves, add --bump-revision 0"
+        );
         session.Note(
             $"note: start {made.MemberName} as before, but with --data-dir {made.DataDirectory}. Keep all members of the old cluster stopped, and make no second cluster of their directories"
         );

@@ -31,8 +31,11 @@ internal static class AlarmCommands
     private static Command Disarm(CommandLineOptions common)
     {
         Command command = new("disarm", "Disarm alarms, and list them; an alarm whose cause remains comes back");
-        Argument<string?> kind = command.Optional<string?>("kind", "only these alarms; NOSPACE includes LOWDISK [all]");
-        kind.AcceptOnlyFromAmong("NOSPACE", "CORRUPT");
+        Argument<string?> kind = command.Optional<string?>(
+            "kind",
+            "only these alarms; NOSPACE includes LOWDISK [all but LOSTWRITES]"
+        );
+        kind.AcceptOnlyFromAmong("NOSPACE", "CORRUPT", "LOSTWRITES");
         return common.SetAction(command, async (parsed, session) =>
         {
             MemberReport status = await ReportCalls.FirstAsync(session);
@@ -42,6 +45,10 @@ internal static class AlarmCommands
                 .. (await ReadAsync(session)).Alarms.Where(one =>
                     only is null || AlarmTranslation.Name(one.Alarm) == only
                 ),
+                // It marks the last copy of lost writes, so the advice for another alarm must not clear it.
+                .. from one in status.Alarms
+                where only == "LOSTWRITES" && one.Kind == only
+                select new AlarmMember { Alarm = AlarmTranslation.LostWrites, MemberID = one.MemberId },
             ];
             foreach (AlarmMember alarm in alarms)
             {

@@ -9,6 +9,7 @@ internal readonly struct ChangeOutput(WatchEvent change) : IJsonOutput
 
     public string Type => Put is null ? "delete" : "put";
     public long Revision => pair.ModRevision;
+    public string? Time { get; init; }
     public string? Key => pair.Key;
     public byte[]? KeyBase64 => pair.KeyBase64;
     public string? Value => Put?.Value;

@@ -11,24 +11,16 @@ internal sealed class DiffCommand
     private const long MaxJsonBytes = 256 * 1024 * 1024;
 
     private readonly RangeArguments range = new();
-    private readonly Option<long?> from = new("--from")
-    {
-        Description = "the older revision [for one key: the one before its last put]",
-    };
-    private readonly Option<long?> to = new("--to") { Description = "the newer revision [the current one]" };
+    private readonly MomentOptions from = new("--since", "--from", "the older {0} [for one key: before its last put]");
+    private readonly MomentOptions to = new("--until", "--to", "the newer {0} [now]");
     private readonly Option<bool> keysOnly = new("--keys-only") { Description = "only say which keys differ" };
     private readonly Option<bool> exitCode = new("--exit-code") { Description = "exit code 4 if a key differs" };
 
     public static Command Create(CommandLineOptions common)
     {
         DiffCommand diff = new();
-        Command command = new("diff", "Show how a key or a range differs between two revisions")
-        {
-            diff.from,
-            diff.to,
-            diff.keysOnly,
-            diff.exitCode,
-        };
+        Command command = new("diff", "Show how a key or a range differs between two revisions");
+        command.AddOptions([.. diff.from.Both, .. diff.to.Both, diff.keysOnly, diff.exitCode]);
         diff.range.AddTo(command);
         return common.SetAction(command, diff.RunAsync);
     }
@@ -66,6 +58,10 @@ internal sealed class DiffCommand
         if (!differs)
         {
             session.Note($"note: no value differs between the revisions {older} and {newer}");
+            if (keys.IsSingle && (await session.Client.RangeAsync(new RangeQuery(keys))).TotalCount == 0)
+            {
+                session.Note("note: this key does not exist. For a map, or all keys that begin so, add --prefix");
+            }
         }
 
         return differs && parsed.GetValue(exitCode) ? ExitCode.CompareFailed : ExitCode.Ok;
@@ -78,11 +74,14 @@ internal sealed class DiffCommand
         bool isRange
     )
     {
-        long? older = OptionValues.Positive(parsed, from);
-        long? newer = OptionValues.Positive(parsed, to);
+        long? older = await from.ReadAsync(parsed, session);
+        long? newer = await to.ReadAsync(parsed, session);
         if (older is null && isRange)
         {
-            throw CommandException.Usage("a range needs --from", "write the older revision: --from 42");
+            throw CommandException.Usage(
+                "a range needs --from",
+                "write the older revision or its time: --from 42, or --since -1h"
+            );
         }
 
         RangeResult now = await session.Client.RangeAsync(

@@ -14,20 +14,23 @@ internal static class HistoryCommand
     // Beyond it the oldest changes are left out, as beyond --limit.
     private const long MaxBytes = 256 * 1024 * 1024;
 
+    private const int TimesAtOnce = 32;
+
     public static Command Create(CommandLineOptions common)
     {
         Command command = new("history", "Show the changes of a key, newest first; exit code 3 when there are none");
         Argument<string> key = command.Argument<string>("key", "the key");
         Option<long?> limit = command.Option<long?>("--limit", "at most this many changes [100]");
-        Option<long?> revision = command.Option<long?>("--rev", "only changes up to this revision");
+        MomentOptions moment = new("--at", "--rev", "only changes up to this {0}");
+        command.AddOptions(moment.Both);
         return common.SetAction(command, async (parsed, session) =>
         {
             long most = OptionValues.Positive(parsed, limit) ?? 100;
             byte[] name = Encoding.UTF8.GetBytes(parsed.GetValue(key)!);
-            long? until = OptionValues.Positive(parsed, revision);
+            long? until = await moment.ReadAsync(parsed, session);
             RangeResult now = await session.Client.RangeAsync(At(name, until ?? 0));
             Changes changes = await ReadAsync(session, name, until ?? now.Revision.Number, most);
-            Write(session, name, changes);
+            Write(session, name, changes, await TimesAsync(session, changes));
             return changes.Kept.Count > 0 ? ExitCode.Ok : ExitCode.NotFound;
         });
     }
@@ -73,16 +76,44 @@ internal static class HistoryCommand
     private static RangeQuery At(ReadOnlyMemory<byte> key, long revision) =>
         new(KeyRange.Single(key)) { Revision = new Revision(revision) };
 
-    private static void Write(CommandSession session, ReadOnlyMemory<byte> key, Changes changes)
+    private static async Task<Dictionary<Revision, DateTimeOffset?>> TimesAsync(CommandSession session, Changes changes)
     {
+        Dictionary<Revision, DateTimeOffset?> times = [];
+        foreach (
+            Revision[] some in changes.Kept.Select(change => change.KeyValue.ModRevision).Distinct().Chunk(TimesAtOnce)
+        )
+        {
+            DateTimeOffset?[] found = await session.Client.ReadAsync(store =>
+                Task.WhenAll(some.Select(revision => store.TimeOfAsync(revision, session.CancellationToken).AsTask()))
+            );
+            foreach ((Revision revision, DateTimeOffset? time) in some.Zip(found))
+            {
+                times[revision] = time;
+            }
+        }
+
+        return times;
+    }
+
+    private static void Write(
+        CommandSession session,
+        ReadOnlyMemory<byte> key,
+        Changes changes,
+        Dictionary<Revision, DateTimeOffset?> times
+    )
+    {
+        string? TimeOf(WatchEvent change) =>
+            times[change.KeyValue.ModRevision] is { } time ? MomentOptions.Text(time) : null;
+
         session.Data.Records(
             [.. changes.Kept.Reverse()],
-            change => new ChangeOutput(change),
+            change => new ChangeOutput(change) { Time = TimeOf(change) },
             "changes",
-            ["REVISION", "CHANGE", "VERSION", "VALUE"],
+            ["REVISION", "TIME", "CHANGE", "VERSION", "VALUE"],
             change =>
                 [
                     EventText.Revision(change),
+                    TimeOf(change) ?? "-",
                     EventText.Kind(change),
                     change.KeyValue.Version.ToString(CultureInfo.InvariantCulture),
                     DataWriter.Printable(change.KeyValue.Value),

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Loom.AspNetCore.Records;
+using Loom.Server.Cli.Revert;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 
@@ -10,6 +11,8 @@ namespace Loom.Server.Cli.Data;
 /// <summary><c>loom put</c>, <c>get</c>, <c>del</c>.</summary>
 internal static class KvCommands
 {
+    private const int LargeDelete = 100;
+
     public static Command Put(CommandLineOptions common)
     {
         KvOptions.Put options = new();
@@ -43,10 +46,24 @@ internal static class KvCommands
         };
         Command command = new("get", "Get a key or a range; exit code 3 when a single key does not exist");
         options.AddTo(command);
-        command.AddOptions(valueOnly);
+        Option<string?> at = MomentOptions.TimeOption("--at", "at this {0}");
+        command.AddOptions(at, valueOnly);
         return common.SetAction(command, async (parsed, session) =>
         {
             RangeQuery request = options.Query(parsed);
+            if (parsed.GetValue(at) is { } time)
+            {
+                request =
+                    request.Revision.Number == 0
+                        ? request with
+                        {
+                            Revision = await session.Client.ReadAsync(store =>
+                                MomentOptions.RevisionAtAsync(store, at.Name, time, session.CancellationToken)
+                            ),
+                        }
+                        : throw CommandException.Usage("--at and --rev exclude each other", "leave one out");
+            }
+
             RangeResult response = await session.Client.RangeAsync(request, options.Consistency(parsed));
             WriteRange(session.Data, request, response, parsed.GetValue(valueOnly));
             if (request.Range.IsSingle && response.TotalCount == 0 && !request.CountOnly)
@@ -69,9 +86,18 @@ internal static class KvCommands
         KvOptions.Delete options = new();
         Command command = new("del", "Delete a key or a range; shows how many keys were deleted");
         options.AddTo(command);
+        Option<bool> yes = command.Flag(
+            "--yes",
+            $"on a terminal, do not ask before deleting {LargeDelete} keys or more"
+        );
         return common.SetAction(command, async (parsed, session) =>
         {
             DeleteOperation delete = options.Operation(parsed);
+            if (!parsed.GetValue(yes) && session.Context.Ask is { } ask && !delete.Range.IsSingle)
+            {
+                await ConfirmAsync(session, delete.Range, ask);
+            }
+
             DeleteResult response = await session.Client.WriteAsync(store =>
                 store.DeleteAsync(delete, session.CancellationToken)
             );
@@ -91,8 +117,37 @@ internal static class KvCommands
                 WritePairs(session.Data, response.Previous);
             }
 
+            if (response.DeletedCount > 1)
+            {
+                string undo = RevertCommand.LineFor(
+                    options.Words(parsed),
+                    response.Revision.Number - 1,
+                    response.Revision.Number
+                );
+                session.Note($"note: to undo this: {undo}{common.ConnectionWords(parsed)}");
+            }
+
             return ExitCode.Ok;
         });
+    }
+
+    private static async Task ConfirmAsync(CommandSession session, KeyRange range, Func<string, bool> ask)
+    {
+        long count;
+        try
+        {
+            count = (await session.Client.RangeAsync(new RangeQuery(range) { CountOnly = true })).TotalCount;
+        }
+        catch (CommandException refusal) when (refusal.Code == LoomError.NameOf(LoomErrorCode.PermissionDenied))
+        {
+            // A user may have the right to delete keys, and none to count them.
+            return;
+        }
+
+        if (count >= LargeDelete && !ask($"Delete {count} keys?"))
+        {
+            throw CommandException.Failure("nothing was deleted", "answer y, or add --yes");
+        }
     }
 
     private static async Task<PutResult> PutAsync(CommandSession session, PutOperation put)

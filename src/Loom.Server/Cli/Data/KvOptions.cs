@@ -134,6 +134,9 @@ internal static class KvOptions
             command.AddOptions(previous);
         }
 
+        /// <inheritdoc cref="RangeArguments.Words"/>
+        public string Words(ParseResult parsed) => range.Words(parsed);
+
         public DeleteOperation Operation(ParseResult parsed) =>
             new(range.Read(parsed)) { IncludePrevious = parsed.GetValue(previous) };
     }

@@ -24,6 +24,29 @@ internal sealed class RangeArguments(string prefixHelp = "all keys that begin wi
 
     public KeyRange Read(ParseResult parsed) => Read(parsed, parsed.GetValue(first)!, parsed.GetValue(behind));
 
+    /// <summary>The one or two words that the user has written.</summary>
+    public (string First, string? Second) Arguments(ParseResult parsed) =>
+        (parsed.GetValue(first)!, parsed.GetValue(behind));
+
+    /// <summary>Whether a flag extends the key to a range.</summary>
+    public bool IsOpen(ParseResult parsed) => parsed.GetValue(prefix) || parsed.GetValue(fromKey);
+
+    /// <summary>The range as a user writes it in a shell.</summary>
+    public string Words(ParseResult parsed)
+    {
+        string rest =
+            parsed.GetValue(behind) is { } end ? " " + ForShell(end)
+            : parsed.GetValue(prefix) ? " --prefix"
+            : parsed.GetValue(fromKey) ? " --from-key"
+            : "";
+        return ForShell(parsed.GetValue(first)!) + rest;
+    }
+
+    public static string ForShell(string word) =>
+        word.Length > 0 && word.All(one => char.IsAsciiLetterOrDigit(one) || one is '/' or '.' or '_' or '-' or ':')
+            ? word
+            : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+
     /// <summary>For a command that has to sort its arguments itself.</summary>
     public KeyRange Read(ParseResult parsed, string key, string? end) =>
         Of(key, end, parsed.GetValue(prefix), parsed.GetValue(fromKey));

@@ -18,6 +18,7 @@ internal static class OnlineReport
     {
         await using DoctorClient doctor = new(session, wait);
         Observations seen = await doctor.ObserveAsync();
+        RemoveNames(seen.Cluster);
         DoctorReport report = new(seen, AspNetCore.Doctor.Diagnosis.Of(seen));
         if (report.Exit == ExitCode.Unreachable)
         {
@@ -45,6 +46,16 @@ internal static class OnlineReport
         }
 
         return true;
+    }
+
+    /// <summary>A bug report goes to strangers, so it names no prefix and no user.</summary>
+    private static void RemoveNames(ClusterReport? cluster)
+    {
+        cluster?.LargestPrefix = null;
+        foreach (ExaminedMember member in cluster?.Members ?? [])
+        {
+            member.Facts?.Root?.TopWriter = null;
+        }
     }
 
     private static async Task<CollectResponse?> RecordsAsync(ReportArchive archive, DoctorClient doctor)

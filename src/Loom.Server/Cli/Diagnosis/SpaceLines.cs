@@ -55,10 +55,11 @@ internal static class SpaceLines
         {
             "NOSPACE" when !alarm.Automatic =>
                 "puts are refused. A call raised it, and it stays until: loom alarm disarm",
-            "NOSPACE" =>
-                "puts are refused. Delete keys, then: loom compact --all; or raise the quota: loom config set quota SIZE",
+            "NOSPACE" => "puts are refused. Delete keys, or raise the quota: loom config set quota SIZE",
             "CORRUPT" => "every write is refused; see what to do with: loom explain LOOM1024",
             "LOWDISK" => "its disk is nearly full; free space there",
+            "LOSTWRITES" =>
+                "its directory holds acknowledged writes that the cluster has lost; keep it, and see: loom explain writes-lost",
             _ => "unknown to this version of loom",
         };
 }

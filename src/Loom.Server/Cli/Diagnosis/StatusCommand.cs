@@ -81,6 +81,11 @@ internal static class StatusCommand
             session.Data.Line(line);
         }
 
+        foreach (MemberReport own in survey.Responses.Where(own => own.Stall is not null))
+        {
+            session.Data.Line($"{own.Name}: {own.Stall}");
+        }
+
         foreach (StatusRow row in rows.Where(r => r.Own is { Failure.Length: > 0 }))
         {
             session.Data.Line($"{row.Member.Name} failed: {row.Own!.Failure}");

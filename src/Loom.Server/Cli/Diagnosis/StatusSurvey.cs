@@ -148,7 +148,12 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
 
     private MemberCondition ConditionOf(StatusRow row) =>
         !IsHeard(row) ? MemberCondition.Unheard
-        : row.Own is { Failure.Length: > 0 } or { SpaceRefusal.Length: > 0 } ? MemberCondition.Trouble
+        : row.Own
+            is { Failure.Length: > 0 }
+                or { SpaceRefusal.Length: > 0 }
+                or { HasLostValues: true }
+                or { Stall: not null, HasLeader: true }
+            ? MemberCondition.Trouble
         : row.Own is { NoQuorum: true } || (Leader is { } leader && !Hears(leader, row.Member)) ? MemberCondition.CutOff
         : row.Member.Missing || Lags(row) ? MemberCondition.Behind
         : MemberCondition.Up;

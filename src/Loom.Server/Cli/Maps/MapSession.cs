@@ -33,11 +33,13 @@ internal sealed class MapSession(CommandSession session, string name)
 
     /// <summary>Reads the one record that a written key can mean.</summary>
     /// <exception cref="CommandException">There is none, or there are several.</exception>
-    public async Task<KeyValue> RequireRecordAsync(string key)
+    public async Task<KeyValue> RequireRecordAsync(string key, Revision at = default)
     {
         RangeQuery[] queries =
         [
-            .. RecordKeyText.Readings(key).Select(id => new RangeQuery(KeyRange.Single(Keys.Record(id)))),
+            .. RecordKeyText
+                .Readings(key)
+                .Select(id => new RangeQuery(KeyRange.Single(Keys.Record(id))) { Revision = at }),
         ];
         RangeResult[] read = await session.Client.ReadAsync(store =>
             RangeBatch.ReadAsync(store, queries, ReadConsistency.Linearizable, Token).AsTask()

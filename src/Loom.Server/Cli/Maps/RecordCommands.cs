@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Loom.AspNetCore.Records;
+using Loom.Server.Cli.Data;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Maps;
@@ -47,9 +48,12 @@ internal static class RecordCommands
         Command command = new("get", "Show a record with its revision; exit code 3 when it does not exist");
         Argument<string> key = command.KeyArgument();
         Option<bool> valueOnly = command.Flag("--value-only", "only the value");
+        MomentOptions moment = new("--at", "--rev", "as it was at this {0}");
+        command.AddOptions(moment.Both);
         return MapCommands.OnMap(common, command, async (parsed, map) =>
         {
-            KeyValue pair = await map.RequireRecordAsync(parsed.GetRequiredValue(key));
+            Revision at = new(await moment.ReadAsync(parsed, map.Session) ?? 0);
+            KeyValue pair = await map.RequireRecordAsync(parsed.GetRequiredValue(key), at);
             RecordOutput record = await map.Session.Client.ReadAsync(store =>
                 new RecordPrinter(map, store).DescribeAsync(pair)
             );

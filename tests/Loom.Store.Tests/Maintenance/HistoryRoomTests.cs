@@ -1,6 +1,7 @@
 using Loom.Raft.Model;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
+using Loom.Store.Maintenance;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 using Loom.Testing.Storage;
@@ -12,70 +13,71 @@ using NUnit.Framework;
 namespace Loom.Store.Tests.Maintenance;
 
 /// <summary>
-/// Old history makes room before the quota refuses a put, and young history stays. Method: a store over a clock that
+/// The oldest history makes room before the quota refuses a put, and the rest stays (S10). Method: a store over a clock that
 /// the test moves.
 /// </summary>
-internal sealed class QuotaHistoryTests
+internal sealed class HistoryRoomTests
 {
     private static readonly byte[] Key = "object"u8.ToArray(),
         Note = "compact_rev_key"u8.ToArray();
 
-    // The case: one object of 100 KB, written 79 times and deleted under a quota of 8 MB. Kubernetes notes the revision
-    // with a put before each compaction.
     [Test]
-    [Category(Tier.Slow)]
-    public async Task A_client_that_writes_before_it_compacts_gets_out_of_a_full_store()
+    public async Task Writes_that_replace_others_never_fail_and_the_history_goes_in_small_steps()
     {
-        LookedAtTime time = new();
         using RecordedLog log = new(LogLevel.Warning);
-        await using LoomStore store = Open(8_000_000, time, log);
-        for (int i = 0; i < 79; i++)
+        await using LoomStore store = Open(300_000, new LookedAtTime(), log);
+        long leastHistory = long.MaxValue;
+
+        for (int i = 0; i < 2000; i++)
         {
-            await store.PutAsync(Key, new byte[100_000]);
+            Revision now = await store.PutAsync(new[] { (byte)(i % 100) }, new byte[1000]);
+            leastHistory =
+                i < 300 ? leastHistory : Math.Min(leastHistory, now.Number - store.Status.CompactRevision.Number);
         }
 
-        Revision deleted = (await store.DeleteAsync(KeyRange.Single(Key))).Revision;
-        LoomException refused = (
-            await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync(Note, new byte[100_000]))
-        )!;
-        Assert.That(
-            (refused.Code, store.Status.CompactRevision.Number),
-            Is.EqualTo((LoomErrorCode.NoSpace, -1L)),
-            "what is younger than three minutes stays"
-        );
-
-        await PassAsync(time, TimeSpan.FromHours(1), () =>
-            store.Status.Alarms.Count == 0 && store.Status.CompactRevision.Number > 0
-        );
-
-        await store.PutAsync(Note, "81"u8.ToArray());
-        Assert.That(store.Status.CompactRevision, Is.EqualTo(deleted));
-        Assert.That(store.Status.SizeInUseBytes, Is.LessThan(10_000));
-        Assert.That(
-            log.Lines.Count(line => line.Contains("History older than 3 minutes is dropped", StringComparison.Ordinal)),
-            Is.EqualTo(1)
-        );
+        Assert.That(store.Status.Alarms, Is.Empty);
+        Assert.That(leastHistory, Is.InRange(150, 200), "The live data leaves room for fewer than 200 old versions.");
+        Assert.That(log.Lines.Count(line => line.Contains("is left", StringComparison.Ordinal)), Is.EqualTo(1));
     }
 
-    // Below the size from which the leader acts by itself: the put that would be refused waits for the room.
     [Test]
-    [Category(Tier.Slow)]
-    public async Task A_put_that_does_not_fit_drops_old_history_first()
+    public async Task A_put_that_would_not_fit_without_any_history_drops_none()
     {
-        LookedAtTime time = new();
-        await using LoomStore store = Open(1_000_000, time);
+        await using LoomStore store = Open(1_000_000, new LookedAtTime());
         for (int i = 0; i < 8; i++)
         {
             await store.PutAsync(Key, new byte[100_000]);
         }
 
-        await PassAsync(time, TimeSpan.FromMinutes(4), () => false);
-        Assert.That(store.Status.CompactRevision.Number, Is.EqualTo(-1), "history stays while there is room");
+        await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync(Note, new byte[950_000]));
 
-        await store.PutAsync(Note, new byte[300_000]);
-        Assert.That(store.Status.Alarms, Is.Empty);
-        Assert.That(store.Status.CompactRevision.Number, Is.EqualTo(9));
+        Assert.That(store.Status.CompactRevision.Number, Is.EqualTo(-1));
     }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task The_leader_keeps_room_for_the_next_writes_but_not_with_the_last_minutes()
+    {
+        LookedAtTime time = new();
+        await using LoomStore store = Open(1_000_000, time);
+        for (int i = 0; i < 90; i++)
+        {
+            await store.PutAsync(Key, new byte[10_000]);
+        }
+
+        await PassAsync(time, TimeSpan.FromMinutes(2), () => false);
+        Assert.That(store.Status.CompactRevision.Number, Is.EqualTo(-1));
+
+        await PassAsync(time, TimeSpan.FromMinutes(10), () => store.Status.CompactRevision.Number > 0);
+        Assert.That(store.Status.SizeInUseBytes, Is.InRange(600_000, 750_000));
+    }
+
+    [TestCase(900, 800, 0)]
+    [TestCase(1050, 800, 150)]
+    [TestCase(2000, 300, 300)]
+    [TestCase(2000, 5, 0)]
+    public void History_gives_way_to_memory_unless_there_is_next_to_none(long versions, long history, long dropped) =>
+        Assert.That(HistoryBudget.ExcessVersions(versions, history, maxVersions: 1000), Is.EqualTo(dropped));
 
     // etcd raises the alarm where the put is applied: the member that takes it may have a larger quota, or none.
     [Test]

@@ -1,0 +1,66 @@
+namespace Loom.Server.Cli.Revert;
+
+/// <summary>One key at the three points of a revert. It is null where it does not exist.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="Good">Before the mistake.</param>
+/// <param name="Bad">At the end of the mistake.</param>
+/// <param name="Now">At present.</param>
+internal sealed record KeyStates(ReadOnlyMemory<byte> Key, KeyValue? Good, KeyValue? Bad, KeyValue? Now)
+{
+    /// <summary>Whether the mistake has changed the key, and it is still not as it was.</summary>
+    public bool Differs => !HaveOneValue(Good, Bad) && !HaveOneValue(Good, Now);
+
+    public bool WasWrittenLater => Bad?.ModRevision != Now?.ModRevision;
+
+    /// <summary>All keys of a range that exist at one of the points, in their order.</summary>
+    public static async IAsyncEnumerable<KeyStates> ReadAsync(KeyRange range, StoreAt good, StoreAt bad, StoreAt now)
+    {
+        await using Cursor goodKeys = new(good.ScanAsync(range));
+        await using Cursor badKeys = new(bad == now ? AsyncEnumerable.Empty<KeyValue>() : bad.ScanAsync(range));
+        await using Cursor nowKeys = new(now.ScanAsync(range));
+        while (
+            Lower(await goodKeys.PeekAsync(), Lower(await badKeys.PeekAsync(), await nowKeys.PeekAsync())) is { } next
+        )
+        {
+            KeyValue? present = nowKeys.TakeIf(next.Key);
+            yield return new KeyStates(
+                next.Key,
+                goodKeys.TakeIf(next.Key),
+                bad == now ? present : badKeys.TakeIf(next.Key),
+                present
+            );
+        }
+    }
+
+    public static bool Expires(KeyValue? pair) => pair is not null && pair.Lease != LeaseId.None;
+
+    /// <summary>Whether a key expires belongs to its value. Which lease it has does not, because each renewal may change that.</summary>
+    private static bool HaveOneValue(KeyValue? one, KeyValue? other) =>
+        one is null || other is null
+            ? ReferenceEquals(one, other)
+            : one.Value.Span.SequenceEqual(other.Value.Span) && Expires(one) == Expires(other);
+
+    private static KeyValue? Lower(KeyValue? one, KeyValue? other) =>
+        one is null || other?.Key.Span.SequenceCompareTo(one.Key.Span) < 0 ? other : one;
+
+    private sealed class Cursor(IAsyncEnumerable<KeyValue> pairs) : IAsyncDisposable
+    {
+        private readonly IAsyncEnumerator<KeyValue> rest = pairs.GetAsyncEnumerator();
+        private KeyValue? next;
+
+        public async ValueTask<KeyValue?> PeekAsync() => next ??= await rest.MoveNextAsync() ? rest.Current : null;
+
+        public KeyValue? TakeIf(ReadOnlyMemory<byte> key)
+        {
+            if (next is not { } pair || !pair.Key.Span.SequenceEqual(key.Span))
+            {
+                return null;
+            }
+
+            next = null;
+            return pair;
+        }
+
+        public ValueTask DisposeAsync() => rest.DisposeAsync();
+    }
+}

@@ -1,0 +1,196 @@
+using System.Buffers.Text;
+using Loom.Server.Cli.Shell;
+using Loom.Store.Model;
+
+namespace Loom.Server.Cli.Revert;
+
+/// <summary>What a revert does with a key that differs.</summary>
+internal enum RevertAction
+{
+    Restore,
+    Change,
+    Delete,
+
+    /// <summary>It was written again after the mistake, and that write may be right.</summary>
+    KeepWrittenLater,
+
+    /// <summary>It has or had a lease. To bring back a session or a lock, or to delete one that is held, would harm its holder.</summary>
+    KeepExpiring,
+
+    /// <summary>It belongs to jobs or subscriptions. What those have done outside of the store cannot be reverted.</summary>
+    KeepLoomsOwn,
+
+    /// <summary>Its value is a number that would go down, and the operator has said that it may count ids.</summary>
+    KeepNumber,
+}
+
+/// <summary>Finds the writes that bring a range back to an earlier state. It changes nothing.</summary>
+internal sealed class RevertPlan(StoreAt good, StoreAt bad, StoreAt now) : IDisposable
+{
+    private const int MaxExamples = 10;
+    private const int RecordsAtOnce = 500;
+    private const int BytesAtOnce = 4 << 20;
+
+    private readonly Dictionary<string, RevertedMap> maps = [];
+
+    // Records of one map, whose index entries are read together.
+    private readonly List<RevertWrite> waiting = [];
+    private RevertedMap? waitingMap;
+    private long waitingBytes;
+
+    public WriteSpool Writes { get; } = new();
+
+    public Dictionary<RevertAction, long> Counts { get; } =
+        Enum.GetValues<RevertAction>().ToDictionary(one => one, _ => 0L);
+
+    /// <summary>The first keys of each action.</summary>
+    public List<(RevertAction Action, string Key)> Examples { get; } = [];
+
+    /// <summary>The first key whose value is a number that goes down, or null if there is none.</summary>
+    public string? LoweredNumber { get; private set; }
+
+    /// <summary>Numbers that would go down stay as they are.</summary>
+    public bool KeepsNumbers { get; init; }
+
+    /// <summary>It is false if the range has no key at any of the three points, as after a mistyped name.</summary>
+    public bool HasSeenKeys { get; private set; }
+
+    public IEnumerable<RevertedMap> Maps => maps.Values;
+
+    public async Task AddAsync(KeyRange range)
+    {
+        await foreach (KeyStates key in KeyStates.ReadAsync(range, good, bad, now))
+        {
+            HasSeenKeys = true;
+            if (!key.Differs)
+            {
+                continue;
+            }
+
+            MapPart part = MapKeys.PartOf(key.Key.Span, out int nameLength);
+            RevertedMap? map =
+                part == MapPart.None || Backlog.HasKey(key.Key.Span) ? null : await MapAsync(key.Key[..nameLength]);
+
+            // The store writes the entries of indexes itself, and their definitions belong to the application.
+            if ((map is null || part == MapPart.Record) && !IsBookkeeping(key))
+            {
+                await AddAsync(key, map);
+            }
+        }
+
+        await FlushAsync();
+    }
+
+    public void Dispose() => Writes.Dispose();
+
+    /// <summary>A map's mark of versions must outlive every newer record, and its list of processes is about the present.</summary>
+    private static bool IsBookkeeping(KeyStates key) =>
+        (key.Good is null && key.Key.Span.EndsWith("/.version"u8)) || key.Key.Span.IndexOf("/.processes/"u8) >= 0;
+
+    private static RevertAction ActionFor(KeyStates key)
+    {
+        bool expires = KeyStates.Expires(key.Good) || KeyStates.Expires(key.Now);
+        return key switch
+        {
+            _ when Backlog.HasKey(key.Key.Span) => RevertAction.KeepLoomsOwn,
+            { WasWrittenLater: true } => RevertAction.KeepWrittenLater,
+            { Good: not null, Now: not null } => RevertAction.Change,
+            _ when expires => RevertAction.KeepExpiring,
+            { Good: null } => RevertAction.Delete,
+            _ => RevertAction.Restore,
+        };
+    }
+
+    private static long? NumberIn(KeyValue? pair) =>
+        pair is not null
+        && Utf8Parser.TryParse(pair.Value.Span, out long number, out int length)
+        && length == pair.Value.Length
+            ? number
+            : null;
+
+    /// <summary>A number that is deleted now may have grown before its delete, unless the mistake is that one delete.</summary>
+    private bool MayLowerNumber(KeyStates key) =>
+        key.Now is null
+            ? NumberIn(key.Good) is not null && (good.Store != now.Store || bad.Revision > good.Revision + 1)
+            : (key.Good is null ? 0 : NumberIn(key.Good)) < NumberIn(key.Now);
+
+    /// <summary>The key must expire again if it did before, and only then. Returns null if its lease has ended since.</summary>
+    private async Task<LeaseId?> LeaseForAsync(KeyStates key)
+    {
+        if (!KeyStates.Expires(key.Good))
+        {
+            return LeaseId.None;
+        }
+
+        if (KeyStates.Expires(key.Now))
+        {
+            return key.Now!.Lease;
+        }
+
+        LeaseState old = await now.Store.Leases.GetAsync(key.Good!.Lease, includeKeys: false, now.Token);
+        return old.Exists ? key.Good.Lease : null;
+    }
+
+    private async Task AddAsync(KeyStates key, RevertedMap? map)
+    {
+        RevertAction action = ActionFor(key);
+        LeaseId? lease = action == RevertAction.Change ? await LeaseForAsync(key) : LeaseId.None;
+        action = lease is null ? RevertAction.KeepExpiring : action;
+        bool lowersNumber = map is null && action <= RevertAction.Delete && MayLowerNumber(key);
+        action = lowersNumber && KeepsNumbers ? RevertAction.KeepNumber : action;
+        if (++Counts[action] <= MaxExamples)
+        {
+            Examples.Add((action, DataWriter.Printable(key.Key)));
+        }
+
+        if (action is not (RevertAction.Restore or RevertAction.Change or RevertAction.Delete))
+        {
+            return;
+        }
+
+        if (lowersNumber)
+        {
+            LoweredNumber ??= DataWriter.Printable(key.Key);
+        }
+
+        RevertWrite write = new(key.Key, key.Now?.ModRevision.Number ?? 0, key.Good?.Value) { Lease = lease!.Value };
+        if (map is null || write.Value is null)
+        {
+            Writes.Add(write);
+            return;
+        }
+
+        if (map != waitingMap || waiting.Count == RecordsAtOnce || waitingBytes >= BytesAtOnce)
+        {
+            await FlushAsync();
+        }
+
+        waitingMap = map;
+        waitingBytes += write.Bytes;
+        waiting.Add(write);
+    }
+
+    private async Task FlushAsync()
+    {
+        foreach (RevertWrite write in waiting.Count == 0 ? [] : await waitingMap!.WithEntriesAsync([.. waiting]))
+        {
+            Writes.Add(write);
+        }
+
+        waiting.Clear();
+        waitingBytes = 0;
+    }
+
+    /// <summary>Returns null for a map without indexes, whose records are as any other keys.</summary>
+    private async ValueTask<RevertedMap?> MapAsync(ReadOnlyMemory<byte> name)
+    {
+        string id = Convert.ToHexString(name.Span);
+        if (!maps.TryGetValue(id, out RevertedMap? map))
+        {
+            map = await RevertedMap.ReadAsync(new MapKeys(name), good, now);
+            maps[id] = map;
+        }
+
+        return map.HasIndexes ? map : null;
+    }
+}

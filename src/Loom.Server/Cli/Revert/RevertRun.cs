@@ -1,0 +1,141 @@
+using Loom.Server.Cli.Shell;
+using Loom.Store.Model;
+
+namespace Loom.Server.Cli.Revert;
+
+/// <summary>
+/// Applies the writes of a plan, some hundreds in each transaction. A key that was written since the plan stays as it is.
+/// So the cluster can serve meanwhile, and running the command again continues a revert that was cut off.
+/// </summary>
+internal sealed class RevertRun(ILoomStore store, ProgressLine progress, CancellationToken token)
+{
+    private const int BatchWrites = 500;
+    private const int BatchBytes = 512 << 10;
+    private const int MaxNamedKeys = 10;
+
+    /// <summary>Beyond this, a record whose unique value is taken is not tried again.</summary>
+    private const int MaxDeferred = 10_000;
+
+    // Records whose unique value another record has. That one may be reverted later, or swap its value with this one.
+    private readonly List<RevertWrite> deferred = [];
+    private bool isLastTry;
+
+    public long Written { get; private set; }
+
+    /// <summary>How many keys were written meanwhile, or are records whose unique value is taken.</summary>
+    public long Conflicts { get; private set; }
+
+    public List<string> ConflictKeys { get; } = [];
+
+    /// <summary>The revision of the last write, or 0 if there was none.</summary>
+    public long LastRevision { get; private set; }
+
+    /// <summary>Whether the writes may take several transactions, so that a failure could leave only some of them applied.</summary>
+    public static bool TakesSteps(WriteSpool writes) => writes.Count > BatchWrites || writes.AddedBytes > BatchBytes;
+
+    public async Task ApplyAsync(RevertPlan plan)
+    {
+        foreach (Transaction definitions in plan.Maps.Select(map => map.Definitions).OfType<Transaction>())
+        {
+            await store.TransactAsync(definitions, null, token);
+        }
+
+        foreach (RevertWrite[] batch in Batches(plan.Writes.ReadAll()))
+        {
+            await ApplyAsync(batch);
+            progress.Show("Reverting", (double)(Written + Conflicts) / plan.Writes.Count);
+        }
+
+        isLastTry = true;
+
+        // Unique values are checked after a whole transaction. So records that swap their values must go in one.
+        await ApplyAsync([.. deferred]);
+    }
+
+    private static IEnumerable<RevertWrite[]> Batches(IEnumerable<RevertWrite> writes)
+    {
+        List<RevertWrite> batch = [];
+        long bytes = 0;
+        foreach (RevertWrite write in writes)
+        {
+            if (batch.Count == BatchWrites || (batch.Count > 0 && bytes + write.Bytes > BatchBytes))
+            {
+                yield return [.. batch];
+                batch.Clear();
+                bytes = 0;
+            }
+
+            batch.Add(write);
+            bytes += write.Bytes;
+        }
+
+        yield return [.. batch];
+    }
+
+    /// <summary>One write must not hold up the others, so a batch that is refused is tried in halves.</summary>
+    private async Task ApplyAsync(RevertWrite[] batch)
+    {
+        if (batch.Length == 0 || await TryAsync(batch) is not { } refusal)
+        {
+            return;
+        }
+
+        if (batch.Length > 1)
+        {
+            await ApplyAsync(batch[..(batch.Length / 2)]);
+            await ApplyAsync(batch[(batch.Length / 2)..]);
+        }
+        else if (
+            refusal == LoomErrorCode.IndexNotBuilt
+            && batch[0].IndexedValues.Length > IndexedValues.Correction.Length
+        )
+        {
+            // The indexes have changed since the plan. The record becomes pending, and the application indexes it.
+            await ApplyAsync([batch[0] with { IndexedValues = IndexedValues.Correction }]);
+        }
+        else if (refusal == LoomErrorCode.UniqueViolation && !isLastTry && deferred.Count < MaxDeferred)
+        {
+            deferred.Add(batch[0]);
+        }
+        else if (++Conflicts <= MaxNamedKeys)
+        {
+            ConflictKeys.Add(DataWriter.Printable(batch[0].Key));
+        }
+    }
+
+    /// <summary>Returns null if the batch was applied, and 0 if a key has changed. Otherwise it returns the refusal.</summary>
+    private async Task<LoomErrorCode?> TryAsync(RevertWrite[] batch)
+    {
+        try
+        {
+            Transaction writes = new(
+                [.. batch.Select(write => write.Condition)],
+                [.. batch.Select(write => write.Operation)],
+                []
+            );
+            TransactionResult result = await store.TransactAsync(writes, null, token);
+            if (!result.Succeeded)
+            {
+                return default(LoomErrorCode);
+            }
+
+            Written += batch.Length;
+            LastRevision = result.Revision.Number;
+            return null;
+        }
+        catch (LoomException refusal) when (IsOfOneWrite(refusal.Code) || (batch.Length > 1 && IsOfSize(refusal.Code)))
+        {
+            return refusal.Code;
+        }
+    }
+
+    private static bool IsOfOneWrite(LoomErrorCode code) =>
+        code
+            is LoomErrorCode.UniqueViolation
+                or LoomErrorCode.IndexNotBuilt
+                or LoomErrorCode.OutdatedMap
+                or LoomErrorCode.LeaseNotFound;
+
+    private static bool IsOfSize(LoomErrorCode code) =>
+        code is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations or LoomErrorCode.RequestTooExpensive;
+}

@@ -1,0 +1,73 @@
+using Loom.Store.Commands;
+using Loom.Store.Rules;
+
+namespace Loom.Server.Cli.Revert;
+
+/// <summary>
+/// The writes of a revert in a private temporary file, which is gone when this is closed. They may be too many for memory.
+/// And they cannot be read again from the history later, because the revert's own writes may push that history out.
+/// </summary>
+internal sealed class WriteSpool : IDisposable
+{
+    private readonly FileStream file = new(
+        Path.GetTempFileName(),
+        FileMode.Open,
+        FileAccess.ReadWrite,
+        FileShare.None,
+        1 << 16,
+        FileOptions.DeleteOnClose
+    );
+    private readonly BinaryWriter writer;
+
+    public WriteSpool() => writer = new BinaryWriter(file);
+
+    public long Count { get; private set; }
+
+    /// <summary>By how many bytes these writes may make the state larger, at most.</summary>
+    public long AddedBytes { get; private set; }
+
+    public void Add(RevertWrite write)
+    {
+        Write(write.Key);
+        writer.Write(write.SeenRevision);
+        writer.Write(write.Value is not null);
+        Write(write.Value ?? default);
+        Write(write.IndexedValues);
+        writer.Write(write.Lease.Number);
+        Count++;
+        AddedBytes += write.Operation is PutOperation put ? SpaceCost.Of(new PutCommand(put)) : 0;
+    }
+
+    public IEnumerable<RevertWrite> ReadAll()
+    {
+        file.Position = 0;
+        using BinaryReader reader = new(file, System.Text.Encoding.UTF8, leaveOpen: true);
+        byte[] Read() => reader.ReadBytes(reader.ReadInt32());
+        for (long i = 0; i < Count; i++)
+        {
+            (byte[] key, long seen, bool isPut, byte[] value) = (
+                Read(),
+                reader.ReadInt64(),
+                reader.ReadBoolean(),
+                Read()
+            );
+            yield return new RevertWrite(key, seen, isPut ? value : default(ReadOnlyMemory<byte>?))
+            {
+                IndexedValues = Read(),
+                Lease = new LeaseId(reader.ReadInt64()),
+            };
+        }
+    }
+
+    public void Dispose()
+    {
+        writer.Dispose();
+        file.Dispose();
+    }
+
+    private void Write(ReadOnlyMemory<byte> bytes)
+    {
+        writer.Write(bytes.Length);
+        writer.Write(bytes.Span);
+    }
+}

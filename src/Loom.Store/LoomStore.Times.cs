@@ -1,0 +1,51 @@
+using Loom.Store.State;
+
+namespace Loom;
+
+// From a time to a revision, and back (T7).
+public sealed partial class LoomStore
+{
+    /// <inheritdoc/>
+    public async ValueTask<Revision> RevisionAtAsync(DateTimeOffset time, CancellationToken cancellationToken = default)
+    {
+        await Access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
+        Access.RequireUser();
+        (long revision, long? oldest) = Replica.Machine.ReadTimes(times =>
+            (times.RevisionAt(time.ToUnixTimeMilliseconds()), times.OldestDate)
+        );
+        if (revision > 0)
+        {
+            return new Revision(revision);
+        }
+
+        // The next whole second, so that a person can use the time as it is written.
+        string begin = oldest is { } date
+            ? $"It begins at {DateTimeOffset.FromUnixTimeSeconds((date + 999) / 1000):s}Z. Use that time or a later one, or a backup."
+            : "It has no write with a known time.";
+        throw new LoomException(
+            LoomErrorCode.Compacted,
+            $"The history does not reach back to {time.UtcDateTime:s}Z. {begin}"
+        );
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<DateTimeOffset?> TimeOfAsync(
+        Revision revision,
+        CancellationToken cancellationToken = default
+    )
+    {
+        bool mayLag = revision.Number > Replica.Machine.Revision;
+        await Access
+            .WaitAsync(mayLag ? ReadConsistency.Linearizable : ReadConsistency.Local, cancellationToken)
+            .ConfigureAwait(false);
+        Access.RequireUser();
+
+        // The empty store has revision 1, which no write has made.
+        StateGeneration state = Replica.Machine.Serving;
+        long? date =
+            revision.Number < Math.Max(2, state.CompactRevision)
+                ? null
+                : Replica.Machine.ReadTimes(times => times.DateOf(revision.Number));
+        return date is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(date.Value);
+    }
+}

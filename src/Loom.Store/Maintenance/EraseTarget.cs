@@ -1,0 +1,78 @@
+using System.Text;
+using Loom.Store.Model;
+using Loom.Store.Mvcc;
+using Loom.Store.State;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>Chooses the revision of an erase, so that nothing stays which its caller takes for gone (S11).</summary>
+internal static class EraseTarget
+{
+    /// <summary>This key has the date of the last erase.</summary>
+    public const string DateKey = "loom/erased";
+
+    /// <summary>Returns the revision to compact at. It walks all live keys in memory, and may read from the disk.</summary>
+    /// <param name="state">The state of this replica.</param>
+    /// <param name="asked">The revision that the caller has named, or 0 for the current one.</param>
+    /// <param name="mark">The revision of the erase's own write, which deletes nothing.</param>
+    /// <exception cref="LoomException">InvalidRequest: an index may still hold old values.</exception>
+    public static long Of(StateGeneration state, long asked, long mark)
+    {
+        PendingSearch search = default;
+        state.View.Visit(KeyRange.All, 0, ref search);
+        if (search.Map is { } map)
+        {
+            throw new LoomException(
+                LoomErrorCode.InvalidRequest,
+                $"Records of the map {map} are not indexed yet, so its indexes may still hold their old values. Nothing was erased. "
+                    + $"Start the application that has the indexes, and wait until this shows no pending record: loom map indexes {map}. Then erase again."
+            );
+        }
+
+        // A compaction keeps the tombstones of its own revision, with the names of their keys.
+        long revision = asked > 0 ? Math.Max(asked, state.CompactRevision) : mark;
+        while (revision < mark && Deletes(state.Records, revision))
+        {
+            revision++;
+        }
+
+        return revision;
+    }
+
+    private static bool Deletes(IRecordReads records, long revision)
+    {
+        for (
+            RecordKey at = new(revision, 0);
+            records.TryRead(at, out ReadOnlyMemory<byte> record);
+            at = new(revision, at.Sub + 1)
+        )
+        {
+            if (RecordCodec.ReadHeader(at, record.Span).IsTombstone)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Finds the first map with a record that was written without one of its indexes.</summary>
+    private struct PendingSearch : IKeyVisitor
+    {
+        public string? Map { get; private set; }
+
+        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
+        {
+            if (
+                key.IndexOf("/i/.pending/"u8) is > 0 and int at
+                && MapKeys.PartOf(key, out int length) == MapPart.Derived
+                && length == at
+            )
+            {
+                Map = Encoding.UTF8.GetString(key[..at]);
+            }
+
+            return Map is null;
+        }
+    }
+}

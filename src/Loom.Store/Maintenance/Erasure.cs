@@ -1,0 +1,71 @@
+using Loom.Raft;
+using Loom.Store.Apply;
+using Loom.Store.Diagnostics;
+using Loom.Store.State;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>
+/// Removes compacted values from the files of this replica when the replicated state asks for it (S11).
+/// </summary>
+/// <remarks>
+/// A compaction only makes old values unreachable. Their bytes stay in the record files and in the log until that space
+/// is needed. An erase rewrites both. Because the request is part of the state, a replica that was down catches up on it
+/// by itself, and one that is stopped in the middle begins again.
+/// </remarks>
+internal sealed class Erasure(IRaftNode node, LoomStateMachine machine, ILogger logger)
+{
+    private long target;
+    private Task? log;
+
+    /// <summary>Up to which revision this replica has finished erasing. Any thread.</summary>
+    public long ErasedRevision
+    {
+        get => Math.Max(Volatile.Read(ref field), machine.Directory.ErasedRevision);
+        private set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>Call it regularly, from one thread.</summary>
+    public void Tick()
+    {
+        StateGeneration state = machine.Current;
+        if (log is null && state.EraseRevision > ErasedRevision)
+        {
+            target = state.EraseRevision;
+            log = node.RenewLogAsync();
+        }
+
+        if (log is null)
+        {
+            return;
+        }
+
+        bool areRecordsErased = state.InstalledCompactRevision >= target || state.Records.TryErase(target);
+        if (areRecordsErased && log.IsCompleted)
+        {
+            Finish();
+        }
+    }
+
+    private void Finish()
+    {
+        try
+        {
+            machine.Directory.ErasedRevision = target;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The disk may be full. The next tick tries again.
+            return;
+        }
+
+        ErasedRevision = target;
+        log = null;
+        logger.LogInformation(
+            StoreEvents.Erased,
+            "The files of this replica no longer hold anything that was deleted or replaced before revision {Revision}",
+            target
+        );
+    }
+}

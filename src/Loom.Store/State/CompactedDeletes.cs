@@ -1,0 +1,51 @@
+using System.Runtime.InteropServices;
+using Loom.Store.Mvcc;
+
+namespace Loom.Store.State;
+
+/// <summary>
+/// The deletes that a compaction has dropped, for a start that reads the record files. Those files still hold many keys
+/// that came and went, until their space is given back. A start that loaded each of them would need up to twice the memory
+/// of the running member, so a member that had fit could not start again (S10).
+/// </summary>
+/// <remarks>
+/// It keeps a hash of 64 bits in place of each key. If two keys have one hash, a needed record is skipped. The sums of the
+/// checkpoint show that (S5), and each process has other hashes.
+/// </remarks>
+internal sealed class CompactedDeletes(long compactRevision)
+{
+    private readonly Dictionary<ulong, RecordKey> newest = [];
+
+    /// <summary>Remembers the record if it is a delete before the compacted revision.</summary>
+    public void Note(RecordKey at, in RecordHeader header)
+    {
+        if (at.Sub < 0 || at.Main >= compactRevision || !header.IsTombstone)
+        {
+            return;
+        }
+
+        ref RecordKey known = ref CollectionsMarshal.GetValueRefOrAddDefault(
+            newest,
+            KeyEquality.Hash(header.Key),
+            out _
+        );
+        if (at.CompareTo(known) > 0)
+        {
+            known = at;
+        }
+    }
+
+    /// <summary>Returns whether the record is such a delete, or comes before one of its key. No read can reach it then.</summary>
+    public bool Covers(RecordKey at, ReadOnlySpan<byte> key) =>
+        at.Main < compactRevision
+        && newest.Count > 0
+        && newest.TryGetValue(KeyEquality.Hash(key), out RecordKey delete)
+        && at.CompareTo(delete) <= 0;
+
+    /// <summary>Forgets all deletes, and gives their memory back.</summary>
+    public void Clear()
+    {
+        newest.Clear();
+        newest.TrimExcess();
+    }
+}

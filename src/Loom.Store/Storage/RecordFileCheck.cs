@@ -1,0 +1,63 @@
+using Loom.Store.Diagnostics;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Storage;
+
+/// <summary>
+/// Writes record files and checkpoints again that another program has deleted (L12). A deleted file keeps its content
+/// while this process has it open, so the member goes on without an error, and only its next start would find the loss.
+/// </summary>
+/// <param name="device">Has the files, and the only thread that writes to them.</param>
+/// <param name="target">Has the checkpoints.</param>
+/// <param name="log">Is told of each deleted file.</param>
+/// <param name="wantCheckpoint">Asks for a checkpoint.</param>
+internal sealed class RecordFileCheck(RecordDevice device, CheckpointTarget target, ILogger? log, Action wantCheckpoint)
+{
+    private const long IntervalMilliseconds = 900;
+
+    private long dueAt;
+
+    /// <summary>Returns at once. It does nothing while a check runs, or if one has just run.</summary>
+    public void Begin()
+    {
+        if (Environment.TickCount64 < Volatile.Read(ref dueAt))
+        {
+            return;
+        }
+
+        Volatile.Write(ref dueAt, long.MaxValue);
+        try
+        {
+            device.Post(Check);
+        }
+        catch (ObjectDisposedException)
+        {
+            // The store closes.
+        }
+    }
+
+    private void Check()
+    {
+        try
+        {
+            device.Files.RestoreDeleted(Report);
+            if (target.LacksNewest)
+            {
+                wantCheckpoint();
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The disk may be full, or the directory gone. The next check tries again, and the next checkpoint fails.
+        }
+
+        Volatile.Write(ref dueAt, Environment.TickCount64 + IntervalMilliseconds);
+    }
+
+    private void Report(string path) =>
+        log?.LogError(
+            StoreEvents.RecordFileDeleted,
+            "Another program has deleted {File}. This member still had it open, and has written it again. Keep clean-up scripts out of the data directory",
+            path
+        );
+}

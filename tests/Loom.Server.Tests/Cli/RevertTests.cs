@@ -1,0 +1,343 @@
+using System.Text;
+using Loom.Jobs;
+using Loom.Server.Cli;
+using Loom.Server.Cli.Data;
+using Loom.TestNodes;
+using Loom.TestSupport;
+
+namespace Loom.Server.Tests.Cli;
+
+/// <summary>Goal: one command undoes a mistake, keeps indexes right, and harms nothing that it does not name.</summary>
+internal sealed class RevertTests : WithMaps
+{
+    private long Now => Node.Store.Status.Revision.Number;
+
+    [Test]
+    public async Task The_command_that_a_delete_prints_brings_a_whole_map_back_with_its_indexes_and_can_be_undone()
+    {
+        (_, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
+        string[] before = All();
+
+        CommandRun deleted = await LoomAsync("del customers/ --prefix");
+        CommandRun reverted = await FollowAsync(deleted);
+
+        Assert.That(reverted.Output, Does.Contain("keys that come back: 2").And.EndWith("2 of 2 keys written\n"));
+        Assert.That(All(), Is.EqualTo(before));
+        Assert.That((await byEmail.EqualTo("zoe@x").FirstOrDefaultAsync())?.Key, Is.EqualTo(42));
+        await FollowAsync(reverted);
+        Assert.That(All().Where(key => !key.Contains("/.", StringComparison.Ordinal)), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_revert_that_could_push_out_its_own_history_names_the_quota_that_it_needs()
+    {
+        await Node.Store.Cluster.ChangeSettingAsync("quota", "2MiB");
+        for (int i = 0; i < 10; i++)
+        {
+            await PutAsync($"a/{i}", new string('x', 100_000));
+        }
+
+        CommandRun deleted = await LoomAsync("del a/ --prefix");
+        CommandRun refused = await FollowAsync(deleted);
+        Assert.That((refused.Code, All().Length), Is.EqualTo((1, 0)), refused.Error);
+
+        CommandRun raised = await LoomAsync(refused.Error.Split("again after: loom ")[1].Split('.')[0]);
+        Assert.That(raised.Code, Is.Zero, raised.Error);
+        Assert.That((await FollowAsync(deleted)).Output, Does.EndWith("10 of 10 keys written\n"));
+        Assert.That(Node.Store.Status.CompactRevision.Number, Is.AtMost(0));
+    }
+
+    [Test]
+    public async Task One_record_is_shown_as_it_was_and_comes_back_alone()
+    {
+        await AddCustomersAsync();
+        long good = Now;
+        await LoomAsync("del customers/r/ --prefix");
+
+        Assert.That(await OutputAsync("get", "customers", "7", "--rev", $"{good}"), Does.Contain("ann@x"));
+        CommandRun reverted = await LoomAsync($"revert customers 7 --map --rev {good} --yes");
+
+        Assert.That(KeysOf(await OutputAsync("records", "customers")), Is.EqualTo((string[])["7"]), reverted.Error);
+        Assert.That((await FollowAsync(reverted)).Output, Does.EndWith("1 of 1 keys written\n"));
+    }
+
+    [Test]
+    public async Task A_name_that_matches_no_key_is_an_error(
+        [Values("customers", "Customers --map", "customers 8 --map", "custommers --prefix")] string name
+    )
+    {
+        await AddCustomersAsync();
+        long good = Now;
+        await LoomAsync("del customers/ --prefix");
+
+        Assert.That((await LoomAsync($"revert {name} --rev {good} --yes")).Code, Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task A_backup_brings_erased_values_back_only_if_the_operator_says_so()
+    {
+        await PutAsync("cards/7", "4111-1111");
+        using Shell shell = new();
+        await LoomAsync($"backup save {shell.At("b")}");
+        await DeleteAsync("cards/7");
+        await LoomAsync("erase --yes --wait 1s");
+        string revert = $"revert cards/ --prefix --backup {shell.At("b")} --yes";
+
+        Assert.That((await LoomAsync(revert)).Error, Does.Contain("add --with-erased"));
+        Assert.That(All(), Has.None.StartsWith("cards/"));
+        Assert.That((await LoomAsync(revert + " --with-erased")).Output, Does.EndWith("1 of 1 keys written\n"));
+    }
+
+    [Test]
+    public async Task The_printed_undo_names_the_same_cluster_and_no_password()
+    {
+        await AddCustomersAsync();
+
+        CommandRun deleted = await LoomAsync($"del customers/ --prefix --endpoints {Node.Endpoint} --user ann:secret");
+
+        Assert.That(deleted.Error, Does.EndWith($" --endpoints {Node.Endpoint} --user ann\n"));
+    }
+
+    [Test]
+    public async Task Without_consent_it_only_shows_the_changes([Values] bool isDryRun)
+    {
+        await PutAsync("a/changed", "old");
+        await PutAsync("a/deleted", "old");
+        long good = Now;
+        await PutAsync("a/changed", "new");
+        await DeleteAsync("a/deleted");
+        await PutAsync("a/added", "new");
+        long bad = Now;
+
+        CommandRun run = await LoomAsync($"revert a/ --prefix --rev {good}{(isDryRun ? " --dry-run" : "")}");
+
+        Assert.That((run.Code, Now), Is.EqualTo((isDryRun ? 0 : 1, bad)));
+        Assert.That(
+            run.Output,
+            Does.Contain("come back: 1\n  a/deleted")
+                .And.Contain("old value: 1\n  a/changed")
+                .And.Contain("exist then: 1\n  a/added")
+        );
+    }
+
+    [Test]
+    public async Task It_goes_back_to_a_time_that_the_history_shows()
+    {
+        await PutAsync("a", "good");
+        long second = Node.Store.Time.GetUtcNow().ToUnixTimeSeconds();
+        await Wait.UntilAsync(() => Node.Store.Time.GetUtcNow().ToUnixTimeSeconds() > second);
+        await PutAsync("a", "garbage");
+        string time = (await LoomAsync("history a")).Output.Split('\t')[1];
+
+        Assert.That((await LoomAsync($"get a --at {time} --value-only")).Output, Is.EqualTo("good\n"));
+        Assert.That((await LoomAsync($"revert a --at {time} --yes")).Code, Is.Zero);
+        Assert.That(All(), Is.EqualTo((string[])["a=good"]));
+        Assert.That((await LoomAsync("revert a --at -1h")).Error, Does.Contain("does not reach back"));
+    }
+
+    [Test]
+    public async Task Later_writes_jobs_and_keys_with_a_lease_stay()
+    {
+        await PutAsync("again", "old");
+        await PutAsync("plain", "old");
+        await Node.Store.PutAsync("session", 1, TimeSpan.FromHours(1));
+        await Node.Store.Jobs("mail").EnqueueAsync("sent", new JobOptions { Kind = "mail" });
+        CommandRun deleted = await CommandRun.OfAsync(["--endpoints", Node.Endpoint, "del", "a", "--from-key"]);
+        await PutAsync("again", "new");
+        await PutAsync("new", "new");
+
+        CommandRun run = await FollowAsync(deleted);
+
+        Assert.That(All(), Is.EqualTo((string[])["again=new", "new=new", "plain=old"]));
+        Assert.That(
+            run.Output,
+            Does.Contain("after the mistake: 1").And.Contain("time to live: 1").And.Contain("never reverted")
+        );
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task Records_that_have_swapped_unique_values_swap_them_back_across_transactions()
+    {
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
+        await Task.WhenAll(Enumerable.Range(5000, 600).Select(id => map.PutAsync(id, new("", $"{id}"))));
+        await map.PutAsync(9999, new("Last", "last@x"));
+        (long good, string[] before) = (Now, All());
+        await map.PutAsync(9999, new("Last", "free"));
+        await map.PutAsync(7, new("Ann", "last@x"));
+        await map.PutAsync(9999, new("Last", "ann@x"));
+        await Task.WhenAll(Enumerable.Range(5000, 600).Select(id => map.PutAsync(id, new("garbage", $"x{id}"))));
+
+        CommandRun run = await LoomAsync($"revert customers --map --rev {good} --yes");
+
+        Assert.That(run.Code, Is.Zero, run.Error);
+        Assert.That(All(), Is.EqualTo(before));
+    }
+
+    [Test]
+    public async Task A_record_whose_unique_value_was_taken_later_is_named_and_the_others_come_back()
+    {
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
+        CommandRun deleted = await LoomAsync("del customers/r/ --prefix");
+        await map.PutAsync(8, new("Other", "ann@x"));
+
+        CommandRun run = await FollowAsync(deleted);
+
+        Assert.That(
+            (run.Code, await map.GetAsync(7), (await map.GetAsync(42))!.Name),
+            Is.EqualTo((4, (Customer?)null, "Zoë"))
+        );
+        Assert.That(run.Error, Does.Contain("1 keys were not reverted"));
+    }
+
+    [Test]
+    public async Task A_record_comes_back_into_an_index_that_is_newer_than_the_mistake()
+    {
+        (LoomMap<long, Customer> old, _) = await AddCustomersAsync();
+        long good = Now;
+        await old.DeleteAsync(7);
+        LoomMap<long, Customer> map = new(Node.Store, "customers");
+        map.AddIndex("email", customer => customer.Email, unique: true);
+        LoomIndex<string, long, Customer> byName = map.AddIndex("name", customer => customer.Name, unique: true);
+        await byName.RebuildAsync();
+        await map.PutAsync(8, new("Bob", "bob@x"));
+
+        CommandRun run = await LoomAsync($"revert customers --map --rev {good} --until-rev {good + 1} --yes");
+
+        Assert.That(run.Error, Does.Contain("will index"));
+        await Wait.UntilAsync(
+            async () => await byName.EqualTo("Ann").CountAsync() == 1,
+            "the application has indexed it"
+        );
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_backup_serves_where_the_history_is_gone()
+    {
+        await AddCustomersAsync();
+        string[] before = All();
+        using Shell shell = new();
+        await LoomAsync($"backup save {shell.At("b")}");
+        await LoomAsync("del customers/ --prefix");
+        await CompactAsync(Now);
+
+        CommandRun run = await LoomAsync($"revert customers --map --backup {shell.At("b")} --yes");
+
+        Assert.That(run.Code, Is.Zero, run.Error);
+        Assert.That(All(), Is.EqualTo(before));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_large_delete_asks_on_a_terminal([Values("y", "")] string answer)
+    {
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(i => PutAsync($"a/{i}", "")));
+        using Shell shell = new(Node.Endpoint);
+
+        Shell.Job job = shell.StartOnTerminal("loom del a/ --prefix");
+        await job.SaysAsync("Delete 100 keys?");
+        job.Type(answer + "\n");
+        await job.EndAsync();
+
+        Assert.That(All(), Has.Length.EqualTo(answer == "y" ? 0 : 100));
+    }
+
+    [Test]
+    public async Task A_counter_of_ids_does_not_go_back_unasked()
+    {
+        _ = await Node.Store.NextIdAsync("shop/ids", 1);
+        await Node.Store.PutAsync("shop/name", "good");
+        string revert = $"revert shop/ --prefix --rev {Now} --yes";
+        long given = await Node.Store.NextIdAsync("shop/ids", 1);
+        await Node.Store.PutAsync("shop/name", "bad");
+
+        CommandRun refused = await LoomAsync(revert);
+        CommandRun kept = await LoomAsync(revert + " --numbers keep");
+
+        Assert.That((refused.Code, kept.Code), Is.EqualTo((1, 0)), kept.Error);
+        Assert.That(refused.Error, Does.Contain("--numbers keep"));
+        Assert.That(All(), Does.Contain("shop/name=good"));
+        Assert.That(await Node.Store.NextIdAsync("shop/ids", 1), Is.EqualTo(given + 1));
+    }
+
+    [Test]
+    public async Task A_key_expires_afterwards_only_if_it_did_before()
+    {
+        LeaseId lease = (await Node.Store.Leases.GrantAsync(TimeSpan.FromHours(1))).Id;
+        await Node.Store.PutAsync("k/permanent", "same");
+        await Node.Store.PutAsync("k/lock"u8.ToArray(), "holder"u8.ToArray(), lease);
+        long good = Now;
+        await Node.Store.PutAsync("k/permanent"u8.ToArray(), "same"u8.ToArray(), lease);
+        await Node.Store.PutAsync("k/lock", "garbage");
+
+        await LoomAsync($"revert k/ --prefix --rev {good} --yes");
+        await Node.Store.Leases.RevokeAsync(lease);
+
+        Assert.That(All(), Is.EqualTo((string[])["k/permanent=same"]));
+    }
+
+    [Test]
+    public async Task A_deleted_counter_may_have_grown_so_it_does_not_come_back_unasked()
+    {
+        await Node.Store.PutAsync("a/ids", "5");
+        long good = Now;
+        await Node.Store.PutAsync("a/ids", "10");
+        await Node.Store.DeleteAsync("a/ids");
+
+        Assert.That((await LoomAsync($"revert a/ --prefix --rev {good} --yes")).Error, Does.Contain("--numbers keep"));
+        Assert.That(All(), Is.Empty);
+    }
+
+    [Test]
+    public async Task An_erase_is_refused_while_an_index_holds_the_old_value_of_a_corrected_record()
+    {
+        _ = await AddCustomersAsync();
+        KeyValue record = Node.Store.Range(KeyRange.Prefix("customers/r/")).KeyValues[0];
+        CommandRun corrected = await LoomAsync($$"""map put customers 7 {} --if-revision {{record.ModRevision}}""");
+
+        CommandRun refused = await LoomAsync("erase --yes");
+
+        Assert.That(refused.Error, Does.Contain("loom map indexes customers"), corrected.Error);
+        Assert.That(Node.Store.Status.CompactRevision.Number, Is.AtMost(0));
+    }
+
+    [TestCase("-1h", 0, "2026-12-24T09:00:00Z")]
+    [TestCase("9:05", 0, "2026-12-24T09:05:00Z")]
+    [TestCase("14:05", 0, "2026-12-23T14:05:00Z")]
+    [TestCase("10:30:15+01:00", 1, "2026-12-24T09:30:15Z")]
+    [TestCase("2026-12-01 08:00:00Z", 1, "2026-12-01T08:00:00Z")]
+    [TestCase("09:05", 1, "write 09:05Z or 09:05+01:00")]
+    [TestCase("2026-12-01T08:00", 1, "write 2026-12-01T08:00Z or 2026-12-01T08:00+01:00")]
+    public void A_time_is_the_last_one_of_its_kind_and_is_refused_if_its_zone_is_in_doubt(
+        string text,
+        int zone,
+        string expected
+    )
+    {
+        DateTimeOffset now = new DateTimeOffset(2026, 12, 24, 10, 0, 0, TimeSpan.Zero).ToOffset(
+            TimeSpan.FromHours(zone)
+        );
+        try
+        {
+            Assert.That(MomentOptions.Text(MomentOptions.Parse("--at", text, now)), Is.EqualTo(expected));
+        }
+        catch (CommandException refusal)
+        {
+            Assert.That(refusal.Fix, Is.EqualTo(expected));
+        }
+    }
+
+    /// <summary>Runs the command that another one has printed as its undo.</summary>
+    private Task<CommandRun> FollowAsync(CommandRun run) =>
+        LoomAsync(run.Error.Split("to undo this: loom ")[1].Split('\n')[0] + " --yes");
+
+    private string[] All() =>
+        [
+            .. Node
+                .Store.Range(KeyRange.All)
+                .KeyValues.Select(pair =>
+                    $"{Encoding.Latin1.GetString(pair.Key.Span)}={Encoding.UTF8.GetString(pair.Value.Span)}"
+                ),
+        ];
+}

@@ -1,0 +1,67 @@
+using Loom.Simulation.Engine;
+
+namespace Loom.Simulation.Cluster;
+
+/// <summary>
+/// The liveness check for E3: if a quorum can flush at all, an election ends. The cluster is healed, and then each flush
+/// of some or all members takes longer than the election timeout. The leader dies, and a write must still go through.
+/// </summary>
+internal sealed class SlowDisks(SimCluster cluster, SimRandom random)
+{
+    /// <summary>Members that have not measured their disks yet fail several elections first, each twice as long.</summary>
+    private const int MostFlushes = 150;
+
+    public void Demand(List<SimMember> present)
+    {
+        long election = cluster.Swarm.ElectionTimeout;
+        long slowest = random.Between(election, 5 * election);
+        bool areEqual = random.Chance(0.5);
+        foreach (SimMember member in cluster.Members)
+        {
+            // A candidate with a quick disk cannot know from its own flushes how long the votes of the others take.
+            member.SlowFlushBy = areEqual ? slowest : random.Pick([0, election, slowest, slowest]);
+        }
+
+        cluster.Trace.Add(-1, "makes flushes slow, by up to {0} ms", slowest / Ns.Millisecond);
+
+        // The other clients give up after less than one flush, and write again. Their backlog would grow without end (seed 7000280).
+        cluster.WorkloadEnded = true;
+        if (random.Chance(0.5))
+        {
+            // With it, the members know their disks before the election.
+            DemandWrite(present, slowest);
+        }
+
+        if (cluster.Members.FirstOrDefault(member => member.IsLeader) is { } leader)
+        {
+            leader.End(MemberEnd.Killed);
+            cluster.Scheduler.After(random.Between(0, 2 * election), leader.Start);
+        }
+
+        DemandWrite(present, slowest);
+        foreach (SimMember member in cluster.Members)
+        {
+            member.SlowFlushBy = 0;
+        }
+    }
+
+    /// <summary>Any voter will do: a member that is far behind needs a flush for each window of entries that it lacks.</summary>
+    private void DemandWrite(List<SimMember> present, long flush)
+    {
+        Progress[] writes =
+        [
+            .. from member in present
+            where member.MayVote
+            select new Progress(cluster, member, 1500 + member.Number) { Timeout = 20 * flush },
+        ];
+        Array.ForEach(writes, write => write.Start());
+        if (
+            !cluster.Scheduler.RunUntil(cluster.Scheduler.Now + (MostFlushes * flush), () =>
+                writes.Any(one => one.IsDone)
+            )
+        )
+        {
+            throw new SimulationFailure("no-liveness", $"no write was acknowledged within {MostFlushes} slow flushes");
+        }
+    }
+}
