@@ -14,7 +14,12 @@ public sealed class NoisyNeighborTests
     [Test]
     public async Task The_doctor_names_the_prefix_and_the_user()
     {
-        using ProcessCluster cluster = await Clusters.OneAsync(["--quota-backend-bytes", "4000000"]);
+        using ProcessCluster cluster = await Clusters.OneAsync([
+            "--quota-backend-bytes",
+            "4000000",
+            "--bcrypt-cost",
+            "4",
+        ]);
         MemberProcess node = cluster.Members[0];
         await using (LoomClient anyone = Probes.ClientOf(node))
         {
@@ -53,6 +58,21 @@ public sealed class NoisyNeighborTests
         Assert.That(said, Does.Match("The user bob sends about \\d+ writes a second under \"tenants/\""));
     }
 
+    /// <summary>A flooded node checks a password slowly. Here a high cost of the hash does the same.</summary>
+    [Test]
+    public async Task A_login_that_takes_longer_than_the_wait_does_not_make_a_node_down()
+    {
+        using ProcessCluster cluster = await Clusters.OneAsync(["--bcrypt-cost", "11"]);
+        await cluster.EnableAuthAsync("bob", Password, "tenants/");
+
+        // The hash takes about 200 ms. On a busy machine the node's first response is late too, so this repeats.
+        _ = await Wait.UntilAsync(
+            () => DoctorAsync(cluster.Members[0], wait: "100ms"),
+            text => text.Contains("1 of 1 member examined", StringComparison.Ordinal),
+            text => text
+        );
+    }
+
     [Test]
     public async Task The_doctor_warns_of_a_cluster_without_backups_until_one_was_saved()
     {
@@ -68,7 +88,10 @@ public sealed class NoisyNeighborTests
 
         _ = await CommandRun.OfAsync(["backup", "save", Path.Combine(cluster.Root, "a.backup"), .. at]);
 
-        Assert.That((await CommandRun.OfAsync(["doctor", .. at])).Output, Does.Not.Contain("no-backups"));
+        Assert.That(
+            (await CommandRun.OfAsync(["doctor", "--wait", "15s", .. at])).Output,
+            Does.Contain("3 of 3 members examined").And.Not.Contain("no-backups")
+        );
     }
 
     private static async Task FloodAsync(LoomClient client, CancellationToken stop)
@@ -79,13 +102,15 @@ public sealed class NoisyNeighborTests
         }
     }
 
-    private static async Task<string> DoctorAsync(MemberProcess node) =>
+    private static async Task<string> DoctorAsync(MemberProcess node, string wait = "15s") =>
         (
             await CommandRun.OfAsync(
                 new Dictionary<string, string> { ["LOOM_PASSWORD"] = Password },
                 "doctor",
                 "--user",
                 "root",
+                "--wait",
+                wait,
                 "--endpoints",
                 node.Endpoint
             )

@@ -27,10 +27,7 @@ public sealed class SickMemberTests
         await sick.UntilProbeSaysAsync("The disk of this member");
         Assert.That((await sick.ProbeAsync("/readyz")).IsGreen, Is.False);
         Assert.That((await client.GetAsync("a"))!.ModRevision, Is.EqualTo(written), "the repeated put applies once");
-        Assert.That(
-            (await DoctorAsync(cluster)).Output,
-            Does.Contain("writes-stalled").And.Contain($"{sick.Name} says: The disk")
-        );
+        await UntilDoctorSaysAsync(cluster, "writes-stalled", $"{sick.Name} says: The disk");
         sick.Disk.Mend();
         await sick.UntilGreenAsync();
     }
@@ -59,7 +56,7 @@ public sealed class SickMemberTests
 
         await client.PutAsync("a", "after");
         await other.UntilGreenAsync();
-        Assert.That((await DoctorAsync(cluster)).Output, Does.Contain("disk-slow"));
+        await UntilDoctorSaysAsync(cluster, "disk-slow");
     }
 
     [Test]
@@ -87,7 +84,7 @@ public sealed class SickMemberTests
         await sick.UntilProbeSaysAsync($"The link to {leader.Name}");
         await observer.PutAsync("a", "2");
 
-        Assert.That((await DoctorAsync(cluster)).Output, Does.Contain("writes-stalled").And.Contain("large packets"));
+        await UntilDoctorSaysAsync(cluster, "writes-stalled", "large packets");
         await sick.WaitUntilSaysAsync("This member is not ready");
         relays[leader].DropLargePacketsOf(0);
         await ((Task)stuck).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -133,8 +130,13 @@ public sealed class SickMemberTests
         Assert.That(refusal!.Status.Detail, Does.Contain("bad leader transferee"));
     }
 
-    private static Task<CommandRun> DoctorAsync(ProcessCluster cluster) =>
-        CommandRun.OfAsync("doctor", "--endpoints", cluster.Endpoints());
+    /// <summary>On a busy machine a member may respond too late for one run of the doctor, so this repeats it.</summary>
+    private static Task<CommandRun> UntilDoctorSaysAsync(ProcessCluster cluster, params string[] texts) =>
+        Wait.UntilAsync(
+            () => CommandRun.OfAsync("doctor", "--endpoints", cluster.Endpoints()),
+            run => texts.All(text => run.Output.Contains(text, StringComparison.Ordinal)),
+            run => run.Output
+        );
 
     private static Task<ProcessCluster> WithSickDisksAsync()
     {

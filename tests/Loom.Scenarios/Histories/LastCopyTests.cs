@@ -109,7 +109,7 @@ public sealed class LastCopyTests
 
         Assert.That(holder.Error, Does.Contain("loom explain writes-lost"));
 
-        CommandRun doctor = await CommandRun.OfAsync("doctor", "--endpoints", absent.Endpoint);
+        CommandRun doctor = await CommandRun.OfAsync("doctor", "--wait", "15s", "--endpoints", absent.Endpoint);
         Assert.That(
             doctor.Output,
             Does.Contain("writes-lost").And.Contain("directory of east").And.Not.Contain("member-down"),

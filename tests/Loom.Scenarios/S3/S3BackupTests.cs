@@ -185,7 +185,7 @@ public sealed class S3BackupTests
         await FillAsync(member, megabytes: 1);
 
         Assert.That(await RunAsync(null, [.. call, "status"]), Does.Contain("within the timeout of 3s"));
-        Assert.That(await RunAsync(null, [.. call, "doctor"]), Does.Contain("backup-fails"));
+        Assert.That(await RunAsync(null, [.. call, "doctor", "--wait", "15s"]), Does.Contain("backup-fails"));
         string report = Path.Combine(root, "report.tar.gz");
         await RunAsync(0, [.. call, "debug", "collect", "--file", report]);
         Assert.That(

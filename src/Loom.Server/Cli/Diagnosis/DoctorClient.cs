@@ -131,7 +131,8 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
     {
         try
         {
-            MemberReport greeting = await ReportCalls.ReadAsync(visit.Client);
+            // A node checks passwords behind all its other work, so a busy one takes seconds for a login. It is not down.
+            MemberReport greeting = await ReportCalls.ReadAsync(visit.Client, wait + Slack);
             visit.MemberId = $"{greeting.MemberId:x}";
             visit.Facts = new EndpointReport(
                 visit.Facts.Address,

@@ -10,11 +10,15 @@ internal static class ReportCalls
 {
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(1.5);
 
+    /// <summary>Asks the client's endpoint for its own report.</summary>
+    /// <param name="client">Its timeout bounds the wait for the endpoint's first response.</param>
+    /// <param name="timeout">For the login and the call that follow that response. Null: the client's timeout.</param>
     /// <exception cref="CommandException">The call failed, or the response has another form.</exception>
-    public static async Task<MemberReport> ReadAsync(CommandClient client)
+    public static async Task<MemberReport> ReadAsync(CommandClient client, TimeSpan? timeout = null)
     {
         ClusterStatusResponse response = await client.ReadAsync(
-            (invoker, call) => new ClusterService(invoker).StatusAsync(new ClusterStatusRequest(), call)
+            (invoker, call) => new ClusterService(invoker).StatusAsync(new ClusterStatusRequest(), call),
+            timeout
         );
         return ReportJson.Read(response.Report)
             ?? throw CommandException.Failure(
