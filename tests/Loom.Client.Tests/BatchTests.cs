@@ -5,6 +5,7 @@ using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Tests.Support;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests;
@@ -232,6 +233,7 @@ internal sealed class BatchTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_batch_holds_no_more_results_than_the_memory_for_responses_allows()
     {
         await using TestNode node = await TestNode.StartAsync(settings =>

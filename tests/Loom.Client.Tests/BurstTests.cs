@@ -11,6 +11,7 @@ internal sealed class BurstTests
 
     // One after the other, their timeouts would take 500 s.
     [Test]
+    [Category(Tier.Slow)]
     public async Task In_an_outage_the_calls_of_one_key_time_out_together([Values] bool adds)
     {
         await using LoomClient client = new(
@@ -81,6 +82,7 @@ internal sealed class BurstTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_page_takes_one_round_trip_and_by_an_index_two()
     {
         TestServer server = SharedCluster.Follower;

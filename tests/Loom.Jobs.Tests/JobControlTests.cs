@@ -52,6 +52,7 @@ internal sealed class JobControlTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_job_replaces_one_that_waits_or_is_done([Values(0, 1, 60)] int minutes)
     {
         await using RunningQueue queue = new();

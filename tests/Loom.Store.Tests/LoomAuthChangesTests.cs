@@ -136,6 +136,7 @@ internal sealed class LoomAuthChangesTests
     /// refused all the same.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_list_of_leases_is_refused_before_it_is_made()
     {
         using ManualResetEventSlim held = new(),

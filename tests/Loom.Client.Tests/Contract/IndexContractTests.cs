@@ -1,4 +1,5 @@
 using Loom.Store.Model;
+using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests.Contract;
@@ -39,6 +40,7 @@ internal sealed class IndexContractTests(StoreKind kind) : ContractFixture(kind)
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_transaction_writes_twenty_thousand_keys()
     {
         await Store.CommitAsync(t => Enumerable.Range(0, 20_000).ToList().ForEach(i => t.Put($"{Prefix}{i}", i)));
@@ -47,6 +49,7 @@ internal sealed class IndexContractTests(StoreKind kind) : ContractFixture(kind)
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_transaction_reads_and_writes_a_thousand_records_with_two_indexes()
     {
         LoomMap<int, int> map = Store.Map<int, int>(Prefix + "m");

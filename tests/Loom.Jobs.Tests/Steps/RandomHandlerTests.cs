@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
 
@@ -19,6 +20,7 @@ public sealed class RandomHandlerTests
         );
 
     [TestCaseSource(nameof(Seeds))]
+    [Category(Tier.Slow)]
     public async Task A_kill_or_a_cancel_at_any_point_loses_nothing(int seed)
     {
         Random random = new(seed);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.Store.Tests;
+using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
 using static System.TimeSpan;
@@ -83,6 +84,7 @@ public sealed class ReplayTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_long_workflow_is_not_replayed_for_each_child([Values(1, 2)] int workers)
     {
         await using StepQueue queue = new();

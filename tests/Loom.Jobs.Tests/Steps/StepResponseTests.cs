@@ -14,6 +14,7 @@ namespace Loom.Jobs.Tests.Steps;
 public sealed class StepResponseTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_write_without_its_response_repeats_no_step_and_no_undo(
         [Values("applied", "not applied", "deduplicated")] string fault
     )

@@ -408,6 +408,7 @@ internal sealed class LoomLockTests
     /// <summary>An observer refuses calls just after its history has ended, and the restore has brought the lease back (H3).</summary>
     [TestCase(RaftErrorCode.NoQuorum)]
     [TestCase(RaftErrorCode.NewHistory)]
+    [Category(Tier.Slow)]
     public async Task A_lock_that_could_not_be_released_is_free_as_soon_as_the_cluster_responds(RaftErrorCode refusal)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);

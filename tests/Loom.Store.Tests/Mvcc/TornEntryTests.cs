@@ -1,4 +1,5 @@
 using Loom.Store.Mvcc;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Mvcc;
@@ -22,6 +23,7 @@ internal sealed class TornEntryTests
     private long compacted;
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task No_get_or_walk_sees_a_mixture_of_two_states()
     {
         Write(1);

@@ -25,6 +25,7 @@ internal sealed class DeploymentTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Deployments_forth_and_back_under_load_lose_no_field()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

@@ -266,6 +266,7 @@ internal sealed class GroupTests : HotKeyFixture
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Each_call_keeps_its_own_rights()
     {
         await Store.Auth.AddUserAsync("root", "secret");

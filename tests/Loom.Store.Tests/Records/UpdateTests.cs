@@ -140,6 +140,7 @@ internal sealed class UpdateTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_update_that_always_loses_gives_up()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

@@ -257,6 +257,7 @@ internal sealed class SnapshotTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_state_of_many_versions_is_planned_in_steps_and_can_be_resumed_after_each(
         [Values(-20, 0, 20)] int beyondTwoSteps
     )

@@ -182,6 +182,7 @@ public sealed class FasterRecordStoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void Damage_of_any_kind_gives_an_error_or_an_absence_and_never_a_wrong_record()
     {
         List<Exception> faults = [];
