@@ -151,6 +151,7 @@ internal static partial class MutationTable
             ? Swarm.FirstWithDamagedRecords
         : mutation.StartsWith("P7-", StringComparison.Ordinal) ? Swarm.FirstWithSharedEntries
         : mutation is "E2-false-alarms-forgotten" ? Swarm.FirstWithWrongDetectors
+        : mutation is "E3-elections-never-stretch" or "L8-heartbeat-response-waits" ? Swarm.FirstWithSlowDisks
         : mutation.StartsWith("G9-", StringComparison.Ordinal) ? Swarm.FirstWithLeasedPrefixes
         : mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
         : mutation.StartsWith("E13-", StringComparison.Ordinal) ? Swarm.FirstWithGoalChanges

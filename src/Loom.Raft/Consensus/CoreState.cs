@@ -180,11 +180,7 @@ internal sealed class CoreState(
             return;
         }
 
-        if (
-            message.Term > TermOnDisk
-            && message.Kind != MessageKind.PreVote
-            && !(message.Kind == MessageKind.PreVoteResponse && !message.Reject)
-        )
+        if (message.Term > TermOnDisk && WaitsForItsTerm(message))
         {
             Output.AfterFlush.Add(message);
         }
@@ -229,6 +225,35 @@ internal sealed class CoreState(
         {
             TermOnDisk = Math.Max(TermOnDisk, Log.TermAt(durable));
         }
+    }
+
+    /// <summary>
+    /// Whether a message must wait until its term is on this member's disk (L8). A pre-vote and its grant speak of a term
+    /// that no member has entered yet.
+    /// </summary>
+    private static bool WaitsForItsTerm(in Message message) =>
+        message.Kind switch
+        {
+            MessageKind.PreVote => false,
+            MessageKind.PreVoteResponse => message.Reject,
+            MessageKind.HeartbeatResponse => !OnlyConfirmsRound(message),
+            _ => true,
+        };
+
+    /// <summary>
+    /// Such a response to a heartbeat says only that this member knows no later term now, and no crash makes that untrue.
+    /// If it waited for a slow flush, a new leader that needs this member would step down before it came. The next leader
+    /// would bring another term to flush, and so on for ever.
+    /// </summary>
+    private static bool OnlyConfirmsRound(in Message response)
+    {
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("L8-heartbeat-response-waits"))
+        {
+            return false;
+        }
+#endif
+        return response is { Round: > 0, Promise: 0 };
     }
 
     /// <summary>

@@ -38,7 +38,7 @@ internal sealed class Output
     public List<Message> Now { get; } = [];
 
     /// <summary>Send after everything written to the log so far is flushed (L8): votes, vote and append responses,
-    /// anything in a term not yet on disk.
+    /// and most others in a term not yet on disk.
     /// The driver drops one whose Term is below the core's term when the flush completes.</summary>
     public List<Message> AfterFlush { get; } = [];
 

@@ -194,7 +194,7 @@ internal sealed class ClusterChecker(Scheduler scheduler, double fastestSpeed, l
 
     /// <summary>
     /// A message has left the member: its term, and in it the member's vote, must be on disk (L8). Pre-votes promise
-    /// nothing.
+    /// nothing, and nor does a response that only confirms a round.
     /// </summary>
     public void ObserveSent(int number, long term) =>
         members[number].SentTerm = Math.Max(members[number].SentTerm, term);

@@ -195,7 +195,8 @@ internal sealed class SimCluster
             Checker.ObserveVote(from.Id.Value, message.Term, from.Id.Value);
         }
 
-        if (message.Kind is not (MessageKind.PreVote or MessageKind.PreVoteResponse))
+        bool onlyConfirmsRound = message is { Kind: MessageKind.HeartbeatResponse, Round: > 0, Promise: 0 };
+        if (message.Kind is not (MessageKind.PreVote or MessageKind.PreVoteResponse) && !onlyConfirmsRound)
         {
             Checker.ObserveSent(from.Number, message.Term);
         }

@@ -63,6 +63,7 @@ internal sealed class SeedTests
         (5008782, "the checker did not count a snapshot that was installed, and not switched to yet"),
         (5010377, "a running member waited for a damaged entry that the others had only in their states"),
         (5046380, "the simulator did not give a joining member its 30 s of waiting for one that may get no vote"),
+        (7000840, "each new leader stepped down before the slow voter that it needed had flushed the new term"),
     ];
 
     [Test]
