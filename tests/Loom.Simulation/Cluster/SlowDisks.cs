@@ -11,8 +11,17 @@ internal sealed class SlowDisks(SimCluster cluster, SimRandom random)
     /// <summary>Members that have not measured their disks yet fail several elections first, each twice as long.</summary>
     private const int MostFlushes = 150;
 
+    /// <summary>With a window of one append, each entry that is not committed yet may take one of those flushes.</summary>
+    private const int MostBacklog = 50;
+
     public void Demand(List<SimMember> present)
     {
+        // The other clients give up after less than one flush, and write again. Their backlog would grow without end (seed 7000280).
+        cluster.WorkloadEnded = true;
+
+        // What they have left is replicated while the disks are still quick (seed 7003368).
+        _ = cluster.Scheduler.RunUntil(cluster.Scheduler.Now + (60 * Ns.Second), () => Backlog(present) <= MostBacklog);
+
         long election = cluster.Swarm.ElectionTimeout;
         long slowest = random.Between(election, 5 * election);
         bool areEqual = random.Chance(0.5);
@@ -23,9 +32,6 @@ internal sealed class SlowDisks(SimCluster cluster, SimRandom random)
         }
 
         cluster.Trace.Add(-1, "makes flushes slow, by up to {0} ms", slowest / Ns.Millisecond);
-
-        // The other clients give up after less than one flush, and write again. Their backlog would grow without end (seed 7000280).
-        cluster.WorkloadEnded = true;
         if (random.Chance(0.5))
         {
             // With it, the members know their disks before the election.
@@ -44,6 +50,10 @@ internal sealed class SlowDisks(SimCluster cluster, SimRandom random)
             member.SlowFlushBy = 0;
         }
     }
+
+    /// <summary>The number of entries in the longest log that are not committed.</summary>
+    private long Backlog(List<SimMember> present) =>
+        present.Max(member => member.IsUp ? member.Process.Log.LastIndex : 0) - cluster.Checker.HighestCommit;
 
     /// <summary>Any voter will do: a member that is far behind needs a flush for each window of entries that it lacks.</summary>
     private void DemandWrite(List<SimMember> present, long flush)

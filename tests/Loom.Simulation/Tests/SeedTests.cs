@@ -64,6 +64,7 @@ internal sealed class SeedTests
         (5010377, "a running member waited for a damaged entry that the others had only in their states"),
         (5046380, "the simulator did not give a joining member its 30 s of waiting for one that may get no vote"),
         (7000840, "each new leader stepped down before the slow voter that it needed had flushed the new term"),
+        (7003368, "the simulator slowed the disks while 600 entries waited for a narrow window"),
     ];
 
     [Test]
