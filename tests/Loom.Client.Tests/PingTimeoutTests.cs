@@ -1,4 +1,7 @@
+using System.Net;
+using Google.Protobuf;
 using Loom.Client.Connections;
+using Loom.TestSupport;
 
 namespace Loom.Client.Tests;
 
@@ -23,5 +26,43 @@ internal sealed class PingTimeoutTests
         Assert.That(pings.For(TimeSpan.Zero), Is.EqualTo(PingTimeout.Shortest));
         pings.NoteFalseAlarm(PingTimeout.Shortest);
         Assert.That(pings.For(TimeSpan.Zero).TotalMilliseconds, Is.EqualTo(500));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task Only_a_server_that_still_responds_makes_the_client_wait_longer()
+    {
+        PingTimeout pings = new();
+        await SuspectAsync(pings, relay => relay.Freeze());
+        await SuspectAsync(pings, relay => relay.Freeze());
+        Assert.That(pings.For(TimeSpan.Zero), Is.EqualTo(PingTimeout.Shortest));
+
+        // Only the old connection is silent, so the server responds to the client's check on a new one.
+        using Relay alive = new(SharedCluster.Follower.Endpoint);
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await SuspectAsync(pings, alive, relay => relay.MuteBehind("Hello"u8.ToArray()));
+                return pings.For(TimeSpan.Zero);
+            },
+            timeout => timeout > PingTimeout.Shortest
+        );
+    }
+
+    private static async Task SuspectAsync(PingTimeout pings, Action<Relay> silence)
+    {
+        using Relay relay = new(SharedCluster.Follower.Endpoint);
+        await SuspectAsync(pings, relay, silence);
+    }
+
+    /// <summary>Connects through the relay, silences it, and waits until the client has noticed that.</summary>
+    private static async Task SuspectAsync(PingTimeout pings, Relay relay, Action<Relay> silence)
+    {
+        using ServerConnection server = new(new($"http://{relay.Endpoint}"), IPEndPoint.Parse(relay.Endpoint), new());
+        await server.GreetAsync(ByteString.Empty, CancellationToken.None);
+        silence(relay);
+        server.Follow(() => { }, pings, CancellationToken.None);
+        using ServerConnection.Waiter call = server.Wait(requestBytes: 0);
+        await Wait.UntilAsync(() => server.Health <= ServerHealth.Silent);
     }
 }

@@ -236,6 +236,8 @@ internal sealed class LoomStoreTests
     [TestCase(RaftErrorCode.Overloaded, WriteOutcome.NotApplied, LoomErrorCode.Overloaded)]
     [TestCase(RaftErrorCode.LeaderChanged, WriteOutcome.NotApplied, LoomErrorCode.LeaderChanged)]
     [TestCase(RaftErrorCode.DeadlineExceeded, WriteOutcome.Unknown, LoomErrorCode.DeadlineExceeded)]
+    [TestCase(RaftErrorCode.DeadlineExceeded, WriteOutcome.NotApplied, LoomErrorCode.DeadlineExceeded)]
+    [TestCase(RaftErrorCode.OutcomeLost, WriteOutcome.Unknown, LoomErrorCode.LeaderChanged)]
     [TestCase(RaftErrorCode.Failed, WriteOutcome.Unknown, LoomErrorCode.MemberFailed)]
     public async Task Faults_of_the_node_say_what_is_known_of_the_write(
         RaftErrorCode fault,
@@ -259,6 +261,10 @@ internal sealed class LoomStoreTests
                     $"LOOM{(int)code}: the cause. Outcome of this write: {(outcome == WriteOutcome.Unknown ? "unknown" : "not applied")}."
                 )
             );
+            if (outcome == WriteOutcome.NotApplied)
+            {
+                Assert.That(thrown.Message, Does.Not.Contain("Read the key"));
+            }
         }
 
         // A read has no outcome to speak of.

@@ -14,6 +14,12 @@ internal sealed class FlushTimes : IDisposable
     /// <summary>An idle member must not be blamed for a slow disk of long ago.</summary>
     private const long RecentMilliseconds = 15 * 60_000;
 
+    /// <summary>The doctor needs this many flushes before it calls a disk slow.</summary>
+    private const int Fewest = 10;
+
+    /// <summary>Flushes that took this long together are enough. Otherwise a disk that has become very slow would show only after minutes.</summary>
+    private const double EnoughSeconds = 5;
+
     private readonly MeterListener listener = new();
     private readonly (long At, double Seconds)[] flushes = new (long, double)[Kept];
     private readonly Lock gate = new();
@@ -34,23 +40,35 @@ internal sealed class FlushTimes : IDisposable
         listener.Start();
     }
 
-    /// <summary>How many flushes are recent, and their median; 0 without any.</summary>
+    /// <summary>How many of the newest flushes count, and their median; 0 without any.</summary>
     public (int Count, double Milliseconds) Recent()
     {
         long since = Environment.TickCount64 - RecentMilliseconds;
-        double[] recent;
+        List<double> recent = [];
+        double total = 0;
         lock (gate)
         {
-            recent = [.. flushes.Take((int)Math.Min(count, Kept)).Where(f => f.At >= since).Select(f => f.Seconds)];
+            for (long number = count - 1; number >= Math.Max(0, count - Kept); number--)
+            {
+                (long at, double seconds) = flushes[number % Kept];
+                if (at < since || (recent.Count >= Fewest && total >= EnoughSeconds))
+                {
+                    break;
+                }
+
+                recent.Add(seconds);
+                total += seconds;
+            }
         }
 
-        Array.Sort(recent);
-        return (recent.Length, recent.Length == 0 ? 0 : Math.Round(recent[recent.Length / 2] * 1000, 3));
+        recent.Sort();
+        return (recent.Count, recent.Count == 0 ? 0 : Math.Round(recent[recent.Count / 2] * 1000, 3));
     }
 
     public void Dispose() => listener.Dispose();
 
-    private void Add(double seconds)
+    /// <summary>Notes a flush that has just ended.</summary>
+    public void Add(double seconds)
     {
         lock (gate)
         {

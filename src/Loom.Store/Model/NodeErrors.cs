@@ -59,7 +59,7 @@ internal static class NodeErrors
             !isWrite ? ""
             : unknown ? " Outcome of this write: unknown."
             : " Outcome of this write: not applied.";
-        string message = $"{exception.Message.TrimEnd('.')}.{outcome} {Fix(code, isWrite)}".TrimEnd();
+        string message = $"{exception.Message.TrimEnd('.')}.{outcome} {Fix(code, mayBeApplied: unknown)}".TrimEnd();
         return unknown
             ? new OutcomeUnknownException(code, message, exception)
             : new LoomException(code, message, WriteOutcome.NotApplied, exception);
@@ -258,10 +258,10 @@ internal static class NodeErrors
             "The store is not open yet. Nothing was applied. The host opens it when it starts, so do not call it from a constructor or before app.Run(). If the host has started, another process still holds the data directory: try again, or wait until loom-ready is healthy."
         );
 
-    private static string Fix(LoomErrorCode code, bool isWrite) =>
+    private static string Fix(LoomErrorCode code, bool mayBeApplied) =>
         code switch
         {
-            LoomErrorCode.DeadlineExceeded when !isWrite =>
+            LoomErrorCode.DeadlineExceeded when !mayBeApplied =>
                 "Try again; see with loom status whether members are missing.",
 
             // The node's own message says what to do.
