@@ -38,7 +38,7 @@ internal sealed class Proposer
     /// <inheritdoc cref="UnsettledProposals.Oldest"/>
     public Pending? Oldest => unsettled.Oldest;
 
-    /// <summary>Grows whenever an entry of this process is applied here, or a snapshot may have brought one.</summary>
+    /// <summary>Grows whenever an entry that this process has sent is applied here, or a snapshot may have brought one (N7).</summary>
     public long AppliedWrites { get; private set; }
 
     /// <summary>
@@ -259,7 +259,13 @@ internal sealed class Proposer
     /// <inheritdoc cref="ProposalOutcomes.Applied"/>
     public void OnOutcome(in LocalOutcome outcome)
     {
-        AppliedWrites++;
+        // A client that has left this replica sends its write through another one. That says nothing of the way from here.
+        bool cameAnotherWay = unsettled.Find(outcome.Id) is { IsOfClient: true, State: not PendingState.Appended };
+        if (!cameAnotherWay)
+        {
+            AppliedWrites++;
+        }
+
         outcomes.Applied(outcome);
     }
 

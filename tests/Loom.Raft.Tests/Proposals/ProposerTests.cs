@@ -348,6 +348,25 @@ public sealed class ProposerTests
         Assert.That(proposer.Unsettled, Is.EqualTo(1));
     }
 
+    /// <summary>N7. Drills 44 and 59: a member behind a bad link became ready when the client that had left it succeeded elsewhere.</summary>
+    [Test]
+    public void The_write_of_a_client_is_progress_only_if_it_has_reached_the_leader_from_here([Values] bool hasReached)
+    {
+        ProposalRequest request = new(TallyMachine.Payload(1), Far) { Client = ClientProposal.At(7, 1, 1) };
+        proposer.Submit(0, request, 0);
+        Pump();
+        ProposalItem item = Items().Single();
+        if (hasReached)
+        {
+            Receipt(item, 12, 1);
+        }
+
+        Applied(12, item);
+
+        Assert.That(done.Single().Succeeded);
+        Assert.That(proposer.AppliedWrites, Is.EqualTo(hasReached ? 1 : 0));
+    }
+
     private ProposalRequest Submit(long number)
     {
         ProposalRequest request = new(TallyMachine.Payload(number), Far);
