@@ -20,11 +20,20 @@ public sealed class SickMemberTests
         await client.PutAsync("a", "1");
 
         sick.Disk!.Delay(TimeSpan.FromSeconds(12));
-        Stopwatch waited = Stopwatch.StartNew();
-        Revision written = await client.PutAsync("a", "2");
-        await TestContext.Out.WriteLineAsync($"the put took {waited.Elapsed.TotalSeconds:0.00} s");
 
-        await sick.UntilProbeSaysAsync("The disk of this member");
+        // The first puts need no flush of this member, because the other two are a quorum. So they go on past its probe's alarm.
+        Task noticed = sick.UntilProbeSaysAsync("The disk of this member");
+        Revision written = default;
+        double slowest = 0;
+        for (int afterwards = 0; afterwards < 3; afterwards += noticed.IsCompleted ? 1 : 0)
+        {
+            Stopwatch waited = Stopwatch.StartNew();
+            written = await client.PutAsync("a", "2");
+            slowest = Math.Max(slowest, waited.Elapsed.TotalSeconds);
+        }
+
+        await noticed;
+        await TestContext.Out.WriteLineAsync($"the slowest put took {slowest:0.00} s");
         Assert.That((await sick.ProbeAsync("/readyz")).IsGreen, Is.False);
         Assert.That((await client.GetAsync("a"))!.ModRevision, Is.EqualTo(written), "the repeated put applies once");
         await UntilDoctorSaysAsync(cluster, "writes-stalled", $"{sick.Name} says: The disk");
