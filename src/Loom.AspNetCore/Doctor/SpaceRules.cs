@@ -12,9 +12,6 @@ internal static class SpaceRules
     private const long NotableBytes = 64L << 20;
     private const double SlowFlushMilliseconds = 50;
 
-    /// <summary>The few flushes of a start say little, and all members of a test start at once.</summary>
-    private const int FewestFlushes = 10;
-
     private static readonly string[] InMemory = ["tmpfs", "ramfs", "devtmpfs"];
     private static readonly string[] NotLocal =
     [
@@ -144,7 +141,7 @@ internal static class SpaceRules
 
     private static Finding? Speed(Examined one) =>
         one.Root is { FlushMilliseconds: > SlowFlushMilliseconds } facts
-        && facts.Flushes >= (facts.FlushMilliseconds > facts.ElectionTimeoutMilliseconds ? 2 : FewestFlushes)
+        && facts.Flushes >= (facts.FlushMilliseconds > facts.ElectionTimeoutMilliseconds ? 2 : FlushTimes.Fewest)
             ? Checks.DiskSlow.CriticalIf(
                 facts.FlushMilliseconds > facts.ElectionTimeoutMilliseconds / 2,
                 $"On {one.Name}, half of the last {facts.Flushes} flushes took {Words.Time(facts.FlushMilliseconds)} or more.",

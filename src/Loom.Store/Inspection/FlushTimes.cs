@@ -9,13 +9,13 @@ namespace Loom.Store.Inspection;
 /// </summary>
 internal sealed class FlushTimes : IDisposable
 {
+    /// <summary>The doctor needs this many flushes before it calls a disk slow, because the few of a start say little.</summary>
+    public const int Fewest = 10;
+
     private const int Kept = 64;
 
     /// <summary>An idle member must not be blamed for a slow disk of long ago.</summary>
     private const long RecentMilliseconds = 15 * 60_000;
-
-    /// <summary>The doctor needs this many flushes before it calls a disk slow.</summary>
-    private const int Fewest = 10;
 
     /// <summary>Flushes that took this long together are enough. Otherwise a disk that has become very slow would show only after minutes.</summary>
     private const double EnoughSeconds = 5;

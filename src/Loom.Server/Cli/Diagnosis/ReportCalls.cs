@@ -11,8 +11,11 @@ internal static class ReportCalls
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>Asks the client's endpoint for its own report.</summary>
-    /// <param name="client">Its timeout bounds the wait for the endpoint's first response.</param>
-    /// <param name="timeout">For the login and the call that follow that response. Null: the client's timeout.</param>
+    /// <param name="client">The client of the endpoint. Its own timeout limits the time to connect.</param>
+    /// <param name="timeout">
+    /// How long the login and the request may take together, once the client has connected. If it is null, they get the
+    /// client's own timeout.
+    /// </param>
     /// <exception cref="CommandException">The call failed, or the response has another form.</exception>
     public static async Task<MemberReport> ReadAsync(CommandClient client, TimeSpan? timeout = null)
     {
