@@ -21,22 +21,31 @@ public sealed class SickMemberTests
 
         sick.Disk!.Delay(TimeSpan.FromSeconds(12));
 
-        // The first puts need no flush of this member, because the other two are a quorum. So they go on past its probe's alarm.
+        // The first puts need no flush of this member, because the other two are a quorum. A later one may have to wait.
         Task noticed = sick.UntilProbeSaysAsync("The disk of this member");
-        Revision written = default;
         double slowest = 0;
-        for (int afterwards = 0; afterwards < 3; afterwards += noticed.IsCompleted ? 1 : 0)
+        async Task<Revision> TimedPutAsync()
         {
             Stopwatch waited = Stopwatch.StartNew();
-            written = await client.PutAsync("a", "2");
+            Revision revision = await client.PutAsync("a", "2");
             slowest = Math.Max(slowest, waited.Elapsed.TotalSeconds);
+            return revision;
+        }
+
+        while (!noticed.IsCompleted)
+        {
+            await TimedPutAsync();
         }
 
         await noticed;
+        Revision written = await TimedPutAsync();
         await TestContext.Out.WriteLineAsync($"the slowest put took {slowest:0.00} s");
         Assert.That((await sick.ProbeAsync("/readyz")).IsGreen, Is.False);
         Assert.That((await client.GetAsync("a"))!.ModRevision, Is.EqualTo(written), "the repeated put applies once");
-        await UntilDoctorSaysAsync(cluster, "writes-stalled", $"{sick.Name} says: The disk");
+        Assert.That(
+            (await DoctorAsync(cluster)).Output,
+            Does.Contain("writes-stalled").And.Contain($"{sick.Name} says: The disk")
+        );
         sick.Disk.Mend();
         await sick.UntilGreenAsync();
     }
@@ -65,7 +74,7 @@ public sealed class SickMemberTests
 
         await client.PutAsync("a", "after");
         await other.UntilGreenAsync();
-        await UntilDoctorSaysAsync(cluster, "disk-slow");
+        Assert.That((await DoctorAsync(cluster)).Output, Does.Contain("disk-slow"));
     }
 
     [Test]
@@ -93,7 +102,7 @@ public sealed class SickMemberTests
         await sick.UntilProbeSaysAsync($"The link to {leader.Name}");
         await observer.PutAsync("a", "2");
 
-        await UntilDoctorSaysAsync(cluster, "writes-stalled", "large packets");
+        Assert.That((await DoctorAsync(cluster)).Output, Does.Contain("writes-stalled").And.Contain("large packets"));
         await sick.WaitUntilSaysAsync("This member is not ready");
         relays[leader].DropLargePacketsOf(0);
         await ((Task)stuck).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -139,13 +148,8 @@ public sealed class SickMemberTests
         Assert.That(refusal!.Status.Detail, Does.Contain("bad leader transferee"));
     }
 
-    /// <summary>On a busy machine a member may respond too late for one run of the doctor, so this repeats it.</summary>
-    private static Task<CommandRun> UntilDoctorSaysAsync(ProcessCluster cluster, params string[] texts) =>
-        Wait.UntilAsync(
-            () => CommandRun.OfAsync("doctor", "--endpoints", cluster.Endpoints()),
-            run => texts.All(text => run.Output.Contains(text, StringComparison.Ordinal)),
-            run => run.Output
-        );
+    private static Task<CommandRun> DoctorAsync(ProcessCluster cluster) =>
+        CommandRun.OfAsync("doctor", "--endpoints", cluster.Endpoints());
 
     private static Task<ProcessCluster> WithSickDisksAsync()
     {
