@@ -14,26 +14,36 @@ internal sealed class Candidate(CoreState state, Follower follower)
     /// <summary>The newest request of each other voter for a pre-vote.</summary>
     private readonly List<(Message Request, long At)> rivals = [];
     private readonly List<Message> grants = [];
+    private long[] preVotes = [];
+
+    /// <summary>The votes of this member's election in the current term. It is empty if there is no such election.</summary>
     private long[] votes = [];
 
     /// <summary>
-    /// The responses of the other voters that have granted the request. A vote proves that the candidate's own is on disk:
+    /// The responses of the other voters that have given their vote. A vote proves that the candidate's own is on disk:
     /// the request left only after the flush (L8).
     /// </summary>
     public IReadOnlyList<Message> Grants => grants;
 
+    /// <summary>Positive if the pre-votes are won, negative if they are lost, else zero. They need a CommitQuorum (E5).</summary>
+    public long PreVoteResult => state.Quorum.Reached(preVotes);
+
+    /// <summary>Positive if the votes are won, negative if they are lost, else zero. They need the majorities alone (E5).</summary>
+    public long VoteResult => state.Quorum.Elected(votes);
+
     /// <summary>
-    /// Positive: won. Negative: lost. Zero: open. A pre-vote needs a CommitQuorum, a vote the majorities alone (E5).
+    /// Whether votes of the current term can still make this member the leader. That stays true after it has lost patience
+    /// and asks for the pre-votes of the next term. It cannot know how long the flush of another voter takes (E3).
     /// </summary>
-    public long Result =>
-        state.Role == RaftRole.PreCandidate ? state.Quorum.Reached(votes) : state.Quorum.Elected(votes);
+    public bool CountsVotes => votes.Length > 0;
 
     /// <summary>
     /// Asks whether an election would be won (E2). The term does not change, and no member is disturbed.
     /// </summary>
     public void AskPreVotes()
     {
-        Begin();
+        preVotes = OwnVoteAlone();
+        ForgetFormerRivals();
         Ask(MessageKind.PreVote, state.Term + 1, transfer: false);
         rivals.ForEach(rival => CountRequest(rival.Request));
     }
@@ -41,9 +51,14 @@ internal sealed class Candidate(CoreState state, Follower follower)
     /// <summary>Asks for votes in the new term, which is saved with the own vote.</summary>
     public void AskVotes(bool transfer)
     {
-        Begin();
+        votes = OwnVoteAlone();
+        grants.Clear();
+        ForgetFormerRivals();
         Ask(MessageKind.Vote, state.Term, transfer);
     }
+
+    /// <summary>This member leads or follows now, so a vote that still arrives changes nothing.</summary>
+    public void StopCountingVotes() => votes = [];
 
     /// <summary>Another voter asks for pre-votes, in any role of this one.</summary>
     public void OnRival(Message request)
@@ -60,11 +75,14 @@ internal sealed class Candidate(CoreState state, Follower follower)
         }
     }
 
-    public void OnResponse(Message m)
+    public void CountPreVote(Message response) =>
+        _ = TryCount(preVotes, response.From, response.Reject ? Refused : Granted);
+
+    public void CountVote(Message response)
     {
-        if (TryCount(m.From, m.Reject ? Refused : Granted) && !m.Reject)
+        if (TryCount(votes, response.From, response.Reject ? Refused : Granted) && !response.Reject)
         {
-            grants.Add(m);
+            grants.Add(response);
         }
     }
 
@@ -95,7 +113,7 @@ internal sealed class Candidate(CoreState state, Follower follower)
     {
         if (request.Term == state.Term + 1 && Compare(request) >= 0)
         {
-            _ = TryCount(request.From, Granted);
+            _ = TryCount(preVotes, request.From, Granted);
         }
     }
 
@@ -107,25 +125,26 @@ internal sealed class Candidate(CoreState state, Follower follower)
         rival.Request.Term == state.Term + 1
         && rival.At >= Math.Max(follower.HeardAt, state.Now - (state.ElectionTimeout / 2));
 
-    private bool TryCount(MemberId voter, long vote)
+    private bool TryCount(long[] tally, MemberId voter, long vote)
     {
         int position = state.Quorum.PositionOf(voter);
-        if (position < 0 || position >= votes.Length || votes[position] != Open)
+        if (position < 0 || position >= tally.Length || tally[position] != Open)
         {
             return false;
         }
 
-        votes[position] = vote;
+        tally[position] = vote;
         return true;
     }
 
-    private void Begin()
+    private long[] OwnVoteAlone()
     {
-        votes = new long[state.Quorum.Count];
-        votes[state.Quorum.PositionOf(state.Self)] = Granted;
-        grants.Clear();
-        _ = rivals.RemoveAll(rival => !IsCurrent(rival));
+        long[] tally = new long[state.Quorum.Count];
+        tally[state.Quorum.PositionOf(state.Self)] = Granted;
+        return tally;
     }
+
+    private void ForgetFormerRivals() => _ = rivals.RemoveAll(rival => !IsCurrent(rival));
 
     private void Ask(MessageKind kind, long term, bool transfer)
     {

@@ -105,7 +105,9 @@ internal sealed class MessageRouter(
                 break;
             case MessageKind.PreVoteResponse
                 when state.Role == RaftRole.PreCandidate && (m.Reject || m.Term == state.Term + 1):
-            case MessageKind.VoteResponse when state.Role == RaftRole.Candidate:
+                roles.OnPreVoteResponse(m);
+                break;
+            case MessageKind.VoteResponse:
                 roles.OnVoteResponse(m);
                 break;
             case MessageKind.TimeoutNow

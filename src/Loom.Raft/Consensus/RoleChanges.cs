@@ -81,11 +81,21 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         timer.Shorten(state.Now);
     }
 
-    /// <summary>A response to a request for a vote or pre-vote.</summary>
-    public void OnVoteResponse(Message m)
+    /// <summary>A response to this member's request for a pre-vote.</summary>
+    public void OnPreVoteResponse(Message response)
     {
-        candidate.OnResponse(m);
-        DecideElection();
+        candidate.CountPreVote(response);
+        DecidePreVotes();
+    }
+
+    /// <summary>A response to this member's request for a vote in the current term, however late it comes.</summary>
+    public void OnVoteResponse(Message response)
+    {
+        if (candidate.CountsVotes)
+        {
+            candidate.CountVote(response);
+            DecideVotes();
+        }
     }
 
     /// <summary>Another voter asks for pre-votes.</summary>
@@ -99,7 +109,7 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         candidate.OnRival(request);
         if (state.Role == RaftRole.PreCandidate)
         {
-            DecideElection();
+            DecidePreVotes();
         }
     }
 
@@ -131,6 +141,7 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
             follower.ForgetVerified();
         }
 
+        candidate.StopCountingVotes();
         follower.SetLeader(knownLeader);
         state.Role = RaftRole.Follower;
         timer.AwaitPreVotes();
@@ -159,7 +170,7 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
 #endif
         timer.AwaitPreVotes();
         candidate.AskPreVotes();
-        DecideElection();
+        DecidePreVotes();
     }
 
     private void BecomeCandidate(bool transfer)
@@ -170,28 +181,33 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         state.Role = RaftRole.Candidate;
         timer.AwaitVotes();
         candidate.AskVotes(transfer);
-        DecideElection();
+        DecideVotes();
     }
 
-    private void DecideElection()
+    private void DecidePreVotes()
     {
-        long result = candidate.Result;
-        if (result < 0 && state.Role == RaftRole.Candidate)
-        {
-            // It has deposed the leader in vain. A better voter may be waiting for its pre-vote.
-            StepDown();
-        }
-        else if (result < 0)
+        long result = candidate.PreVoteResult;
+        if (result < 0)
         {
             BecomeFollower(state.Term, state.Leader);
         }
-        else if (result > 0 && state.Role == RaftRole.PreCandidate)
+        else if (result > 0)
         {
             CampaignInTurn();
         }
-        else if (result > 0)
+    }
+
+    private void DecideVotes()
+    {
+        long result = candidate.VoteResult;
+        if (result > 0)
         {
             BecomeLeader();
+        }
+        else if (result < 0 && state.Role == RaftRole.Candidate)
+        {
+            // It has deposed the leader in vain. A better voter may be waiting for its pre-vote.
+            StepDown();
         }
     }
 
@@ -230,6 +246,7 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
                 ? null
                 : (new Failover(state.Term, former, noticedAt - began, state.Now - noticedAt, 0), state.Now);
         (noticedAt, stalledAt) = (long.MinValue, Never);
+        candidate.StopCountingVotes();
         state.Role = RaftRole.Leader;
         follower.Lead();
         leader.Begin(candidate.Grants);

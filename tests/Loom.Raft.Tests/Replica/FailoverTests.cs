@@ -64,6 +64,23 @@ public sealed class FailoverTests
         AssertEachWriteOnce();
     }
 
+    /// <summary>An election needs two flushes in a row. Here they take 50 election timeouts, so the wait must grow.</summary>
+    [Test]
+    public void An_election_ends_although_each_flush_takes_25_seconds()
+    {
+        Start((_, _) => 2);
+        Array.ForEach(cluster.Nodes, node => node.FlushMilliseconds = 25_000);
+        cluster.Kill(leader);
+
+        long limit = Now + (20 * 25_000);
+        while (cluster.Leader is null && Now < limit)
+        {
+            cluster.Run(100);
+        }
+
+        Assert.That(cluster.Leader, Is.Not.Null);
+    }
+
     [Test]
     public void The_successor_is_near_to_a_quorum_outside_of_the_leaders_datacenter()
     {

@@ -17,6 +17,12 @@ internal sealed class FailoverMutationTests
         );
 
     [Test]
+    public void Elections_that_never_get_more_time_are_caught() =>
+        RequireCaught("E3-elections-never-stretch", tests =>
+            tests.An_election_ends_although_each_flush_takes_25_seconds()
+        );
+
+    [Test]
     public void An_unsteady_leader_that_stays_is_caught() =>
         RequireCaught("E8-unsteady-leader-stays", tests =>
             tests.A_leader_with_stalling_links_makes_way_only_for_one_with_better_links(false)
