@@ -4,9 +4,22 @@ namespace Loom.Raft.Host;
 internal static class CallErrors
 {
     public static RaftException Of(RaftErrorCode code, WriteOutcome known, string? detail = null) =>
-        new(code, Text(code, known, detail), known);
+        Create(code, known, detail, inner: null);
 
-    private static string Text(RaftErrorCode code, WriteOutcome known, string? detail)
+    /// <summary>The caller was gone before the call began.</summary>
+    public static RaftException CancelledBefore() => Of(RaftErrorCode.DeadlineExceeded, WriteOutcome.NotApplied);
+
+    public static RaftException Failed(Exception cause, WriteOutcome known) =>
+        Create(RaftErrorCode.Failed, known, cause.Message, cause);
+
+    private static RaftException Create(RaftErrorCode code, WriteOutcome known, string? detail, Exception? inner)
+    {
+        string cause = CauseOf(code, detail);
+        string outcome = known == WriteOutcome.Unknown ? " The write may have been applied, or may still be." : "";
+        return new RaftException(code, cause + outcome, known, inner) { Cause = cause };
+    }
+
+    private static string CauseOf(RaftErrorCode code, string? detail)
     {
         string what = code switch
         {
@@ -28,13 +41,6 @@ internal static class CallErrors
             RaftErrorCode.NewHistory => "the cluster was restored or has gone back, and this observer follows it",
             _ => code.ToString(),
         };
-        string outcome = known == WriteOutcome.Unknown ? " The write may have been applied, or may still be." : "";
-        return $"{char.ToUpperInvariant(what[0])}{what[1..]}{(detail is null ? "" : $" ({detail})")}.{outcome}";
+        return $"{char.ToUpperInvariant(what[0])}{what[1..]}{(detail is null ? "" : $" ({detail})")}.";
     }
-
-    /// <summary>The caller was gone before the call began.</summary>
-    public static RaftException CancelledBefore() => Of(RaftErrorCode.DeadlineExceeded, WriteOutcome.NotApplied);
-
-    public static RaftException Failed(Exception cause, WriteOutcome known) =>
-        new(RaftErrorCode.Failed, Text(RaftErrorCode.Failed, known, cause.Message), known, cause);
 }

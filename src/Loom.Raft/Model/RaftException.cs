@@ -14,6 +14,7 @@ public class RaftException : Exception
     {
         Code = code;
         Outcome = outcome;
+        Cause = message;
     }
 
     /// <summary>What happened.</summary>
@@ -27,6 +28,12 @@ public class RaftException : Exception
 
     /// <summary>For a write: how long it had waited in this member. Zero: not at all, or it was not measured.</summary>
     public TimeSpan Waited { get; internal set; }
+
+    /// <summary>
+    /// The message without its sentence about the outcome. The store states the outcome itself, because only it knows
+    /// whether the failed entry was the caller's write, or a step before that write.
+    /// </summary>
+    internal string Cause { get; init; }
 
     internal static RaftException CannotOpen(string message, Exception? inner = null) =>
         new(RaftErrorCode.CannotOpen, message, inner: inner);

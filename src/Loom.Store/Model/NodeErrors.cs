@@ -59,7 +59,7 @@ internal static class NodeErrors
             !isWrite ? ""
             : unknown ? " Outcome of this write: unknown."
             : " Outcome of this write: not applied.";
-        string message = $"{exception.Message.TrimEnd('.')}.{outcome} {Fix(code, mayBeApplied: unknown)}".TrimEnd();
+        string message = $"{exception.Cause.TrimEnd('.')}.{outcome} {Fix(code, mayBeApplied: unknown)}".TrimEnd();
         return unknown
             ? new OutcomeUnknownException(code, message, exception)
             : new LoomException(code, message, WriteOutcome.NotApplied, exception);
