@@ -3,10 +3,13 @@ using Microsoft.Extensions.Options;
 namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
-/// The log without two errors that are none. When a call passes its deadline, gRPC completes the response itself. A method
-/// that ends in the same moment then writes to a completed response, and gRPC logs Kestrel's refusal with its stack. The
-/// client has been told "deadline exceeded", and nothing is wrong with the node. gRPC looks at the deadline before it
-/// writes, but not while it does. And a client that cancels a call resets its stream, which gRPC logs if it is reading.
+/// Keeps errors out of the log that say nothing about the node, and would only alarm its operator. gRPC logs each with a stack:
+/// <list type="bullet">
+/// <item>When a call passes its deadline, gRPC completes the response itself. A method that ends in the same moment then
+/// writes to a completed response, which Kestrel refuses. The client has been told "deadline exceeded".</item>
+/// <item>A client cancels a call, and so resets its stream, while gRPC reads the request.</item>
+/// <item>A client's connection ends while gRPC reads the request. Clients close theirs whenever they move to another member.</item>
+/// </list>
 /// </summary>
 /// <remarks>
 /// Only this category is looked at, and only what Kestrel itself refuses there: an error of a service is of another
@@ -17,6 +20,7 @@ internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
     private const string Category = "Grpc.AspNetCore.Server.ServerCallHandler";
     private const string Kestrel = "Microsoft.AspNetCore.Server.Kestrel.Core";
     private const string Reset = "The client reset the request stream.";
+    private const string Aborted = "The request stream was aborted.";
 
     /// <summary>Makes it the factory of a host.</summary>
     public static void Use(IServiceCollection services) =>
@@ -50,7 +54,10 @@ internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
             Func<TState, Exception?, string> formatter
         )
         {
-            if (exception is not (InvalidOperationException { Source: Kestrel } or IOException { Message: Reset }))
+            if (
+                exception
+                is not (InvalidOperationException { Source: Kestrel } or IOException { Message: Reset or Aborted })
+            )
             {
                 inner.Log(logLevel, eventId, state, exception, formatter);
             }

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Net;
+using System.Net.Sockets;
 using Loom.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -55,9 +56,11 @@ internal sealed class CallLogTests
         Assert.That(lines.Errors, Is.EqualTo((string[])["own", "plain"]));
     }
 
-    /// <summary>Method: cancel a request of HTTP/2 while the server reads its body, and log the error as gRPC logs it.</summary>
+    /// <summary>
+    /// Method: cancel a request of HTTP/2 or close its connection while the server reads its body, and log the error as gRPC logs it.
+    /// </summary>
     [Test]
-    public async Task A_stream_that_the_client_resets_is_not_logged()
+    public async Task A_request_that_the_client_abandons_is_not_logged([Values] bool closesConnection)
     {
         Lines lines = new();
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
@@ -68,12 +71,21 @@ internal sealed class CallLogTests
         CallLog.Use(builder.Services);
         await using WebApplication application = builder.Build();
         using CancellationTokenSource cancel = new();
+        using Socket socket = new(SocketType.Stream, ProtocolType.Tcp);
         TaskCompletionSource<Exception> reset = new();
         application.MapPost("/", async (HttpContext context) =>
         {
             try
             {
-                await cancel.CancelAsync();
+                if (closesConnection)
+                {
+                    socket.Shutdown(SocketShutdown.Send);
+                }
+                else
+                {
+                    await cancel.CancelAsync();
+                }
+
                 while (true)
                 {
                     context.Request.BodyReader.AdvanceTo((await context.Request.BodyReader.ReadAsync()).Buffer.End);
@@ -85,7 +97,15 @@ internal sealed class CallLogTests
             }
         });
         await application.StartAsync();
-        using HttpClient http = new()
+        using SocketsHttpHandler handler = new()
+        {
+            ConnectCallback = async (context, token) =>
+            {
+                await socket.ConnectAsync(context.DnsEndPoint, token);
+                return new NetworkStream(socket);
+            },
+        };
+        using HttpClient http = new(handler)
         {
             DefaultRequestVersion = HttpVersion.Version20,
             DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
@@ -93,14 +113,15 @@ internal sealed class CallLogTests
         Pipe endless = new();
         await endless.Writer.WriteAsync(new byte[60_000]);
         using StreamContent body = new(endless.Reader.AsStream());
-        await Assert.CatchAsync<OperationCanceledException>(() =>
-            http.PostAsync(new Uri(application.Urls.Single()), body, cancel.Token)
-        );
+        Task call = http.PostAsync(new Uri(application.Urls.Single()), body, cancel.Token);
+        Exception failure = await reset.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        await cancel.CancelAsync();
+        await Assert.CatchAsync(() => call);
 
         ILogger calls = application
             .Services.GetRequiredService<ILoggerFactory>()
             .CreateLogger("Grpc.AspNetCore.Server.ServerCallHandler");
-        calls.LogError(await reset.Task.WaitAsync(TimeSpan.FromMinutes(1)), "reset");
+        calls.LogError(failure, "reset");
         calls.LogError(new IOException("a service's own"), "own");
         Assert.That(lines.Errors, Is.EqualTo((string[])["own"]));
     }
