@@ -88,6 +88,30 @@ public sealed class ReadLeaseTests
         }
     }
 
+    /// <summary>Its receipts take longer than a quarter of the lease, which would make a near holder a slow one (G6).</summary>
+    [Test]
+    public void A_holder_at_a_round_trip_of_300_ms_keeps_its_lease_under_writes()
+    {
+        cluster = new ReplicaCluster(3, standbys: 1)
+        {
+            Delay = (from, to) => (from == 3 || to == 3 ? 150 : 1) * ReplicaCluster.Millisecond,
+        };
+        (leader, standby) = (cluster.WaitForLeader(), cluster.Nodes[3]);
+        cluster.Settle(leader);
+        SetDuration(Duration);
+        cluster.Run(2000);
+        Hold(standby);
+
+        for (int i = 0; i < 1000; i++)
+        {
+            _ = leader.Propose(i);
+            cluster.Run(10);
+            Assert.That(leader.Replica.Core.GrantedLeases.Single().IsRecalled, Is.False);
+        }
+
+        Assert.That(IsHeld(standby));
+    }
+
     [Test]
     public void A_holder_that_closes_delays_no_write()
     {

@@ -14,6 +14,9 @@ internal sealed class SlowDisks(SimCluster cluster, SimRandom random)
     /// <summary>With a window of one append, each entry that is not committed yet may take one of those flushes.</summary>
     private const int MostBacklog = 50;
 
+    /// <summary>Only so many other entries earn more time, so a cluster that commits all but the demanded write still fails.</summary>
+    private const int MostWaitingWrites = 300;
+
     public void Demand(List<SimMember> present)
     {
         // The other clients give up after less than one flush, and write again. Their backlog would grow without end (seed 7000280).
@@ -65,13 +68,20 @@ internal sealed class SlowDisks(SimCluster cluster, SimRandom random)
             select new Progress(cluster, member, 1500 + member.Number) { Timeout = 20 * flush },
         ];
         Array.ForEach(writes, write => write.Start());
-        if (
-            !cluster.Scheduler.RunUntil(cluster.Scheduler.Now + (MostFlushes * flush), () =>
-                writes.Any(one => one.IsDone)
-            )
-        )
+        long began = cluster.Scheduler.Now;
+        long commitBefore = cluster.Checker.HighestCommit;
+        long flushes = MostFlushes;
+        while (!cluster.Scheduler.RunUntil(began + (flushes * flush), () => writes.Any(one => one.IsDone)))
         {
-            throw new SimulationFailure("no-liveness", $"no write was acknowledged within {MostFlushes} slow flushes");
+            // Earlier writes may have waited in the members, where Backlog does not see them. Each that was committed
+            // meanwhile gets one more flush (seed 7004483). Elections that never end commit nothing, so they get none.
+            long committed = Math.Min(cluster.Checker.HighestCommit - commitBefore, MostWaitingWrites);
+            if (MostFlushes + committed <= flushes)
+            {
+                throw new SimulationFailure("no-liveness", $"no write was acknowledged within {flushes} slow flushes");
+            }
+
+            flushes = MostFlushes + committed;
         }
     }
 }

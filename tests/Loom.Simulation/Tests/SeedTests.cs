@@ -65,6 +65,7 @@ internal sealed class SeedTests
         (5046380, "the simulator did not give a joining member its 30 s of waiting for one that may get no vote"),
         (7000840, "each new leader stepped down before the slow voter that it needed had flushed the new term"),
         (7003368, "the simulator slowed the disks while 600 entries waited for a narrow window"),
+        (7004483, "the simulator gave no time to the 150 writes that still waited in the members"),
     ];
 
     [Test]
