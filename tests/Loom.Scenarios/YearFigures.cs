@@ -147,6 +147,50 @@ public sealed class YearFigures
         );
     }
 
+    /// <summary>Either survivor may be the first successor, so each has the slow disk in turn.</summary>
+    [Test]
+    public async Task A_leader_is_found_when_one_survivor_has_a_slow_disk(
+        [Values(0, 1)] int slowSurvivor,
+        [Values(1, 2, 3)] int trial
+    )
+    {
+        using ProcessCluster cluster = Clusters.NewThree(null);
+        foreach (MemberProcess member in cluster.Members)
+        {
+            member.Disk = new(Path.Combine(cluster.Root, member.Name + ".rules"));
+        }
+
+        await cluster.ServeAsync();
+        MemberProcess leader = await cluster.LeaderAsync();
+        MemberProcess[] survivors = [.. cluster.Members.Except([leader])];
+        MemberProcess slow = survivors[slowSurvivor];
+        MemberProcess quick = survivors[1 - slowSurvivor];
+        await using LoomClient client = new(
+            new()
+            {
+                Endpoints = [quick.ClientUrl],
+                FollowMembers = false,
+                RequestTimeout = TimeSpan.FromMinutes(2),
+            }
+        );
+        slow.Disk!.Delay(TimeSpan.FromMilliseconds(1100));
+
+        // Meanwhile the slow member measures its disk, and the leader ranks its successors.
+        for (Stopwatch writing = Stopwatch.StartNew(); writing.Elapsed < TimeSpan.FromSeconds(4); )
+        {
+            await client.PutAsync("a", "before");
+            await Task.Delay(100);
+        }
+
+        long term = (await cluster.StatusAsync(quick))!.Term;
+        Stopwatch time = Stopwatch.StartNew();
+        leader.Kill();
+        await client.PutAsync("a", "after");
+        double seconds = time.Elapsed.TotalSeconds;
+        long terms = (await cluster.StatusAsync(quick))!.Term - term;
+        Say($"survivor {slowSurvivor} is slow, trial {trial}: a write after {seconds:0.0} s, {terms} terms");
+    }
+
     private static void Say(FormattableString figure) =>
         TestContext.Out.WriteLine("FIGURE " + figure.ToString(CultureInfo.InvariantCulture));
 
