@@ -185,12 +185,12 @@ internal sealed class Simulation
     }
 
     /// <summary>
-    /// With a window of one append, a sole voter can take writes faster than a new member gets them. So the clients stop,
-    /// and the member gets a round trip for each entry that it lacks.
+    /// With a narrow window, a sole voter can take writes faster than a new member gets them. So the clients stop,
+    /// and the member gets the time that its window needs for the entries that it lacks.
     /// </summary>
     private bool IsSettledWithoutWorkload(long bound)
     {
-        if (cluster.Swarm.InflightMessages > 1 || cluster.Checker.Membership.Newest.Configuration.Voters.Count() > 1)
+        if (!cluster.Swarm.HasNarrowWindow || cluster.Checker.Membership.Newest.Configuration.Voters.Count() > 1)
         {
             return false;
         }
@@ -390,13 +390,16 @@ internal sealed class Simulation
     }
 
     /// <summary>
-    /// With a window of one append, which may carry one entry, each entry that the member lacks takes a round trip. A
-    /// sole voter waits for no member, so it can be hundreds of entries ahead.
+    /// An append may carry only one entry. Then a round trip brings a member as many entries as the window has appends.
+    /// A sole voter waits for no member, so it can be thousands of entries ahead.
     /// </summary>
-    private long LeastCatchUp(SimMember member) =>
-        cluster.Swarm.InflightMessages == 1
-            ? (cluster.Checker.HighestCommit - (member.IsUp ? member.Applied : 0)) * cluster.Network.WideRoundTrip
+    private long LeastCatchUp(SimMember member)
+    {
+        long missing = cluster.Checker.HighestCommit - (member.IsUp ? member.Applied : 0);
+        return cluster.Swarm.HasNarrowWindow
+            ? missing * cluster.Network.WideRoundTrip / cluster.Swarm.InflightMessages
             : 0;
+    }
 
     private void DemandConverged(List<SimMember> members, string whom)
     {

@@ -79,6 +79,9 @@ internal sealed record Swarm
 
     public int InflightMessages { get; init; }
 
+    /// <summary>So few appends may be under way to a member that the clients can write faster than it gets the entries.</summary>
+    public bool HasNarrowWindow => InflightMessages <= 4;
+
     public long AppendBytes { get; init; }
 
     public double ClockSkew { get; init; }

@@ -66,6 +66,7 @@ internal sealed class SeedTests
         (7000840, "each new leader stepped down before the slow voter that it needed had flushed the new term"),
         (7003368, "the simulator slowed the disks while 600 entries waited for a narrow window"),
         (7004483, "the simulator gave no time to the 150 writes that still waited in the members"),
+        (7026253, "the simulator let a sole voter take writes faster than a window of four entries carried them"),
     ];
 
     [Test]
