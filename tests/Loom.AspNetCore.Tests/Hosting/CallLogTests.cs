@@ -116,7 +116,15 @@ internal sealed class CallLogTests
         Task call = http.PostAsync(new Uri(application.Urls.Single()), body, cancel.Token);
         Exception failure = await reset.Task.WaitAsync(TimeSpan.FromMinutes(1));
         await cancel.CancelAsync();
-        await Assert.CatchAsync(() => call);
+        if (closesConnection)
+        {
+            // The client may notice the closed connection or the cancellation first.
+            await Assert.CatchAsync(() => call);
+        }
+        else
+        {
+            await Assert.CatchAsync<OperationCanceledException>(() => call);
+        }
 
         ILogger calls = application
             .Services.GetRequiredService<ILoggerFactory>()
