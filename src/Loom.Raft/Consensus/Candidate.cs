@@ -32,8 +32,8 @@ internal sealed class Candidate(CoreState state, Follower follower)
     public long VoteResult => state.Quorum.Elected(votes);
 
     /// <summary>
-    /// Whether votes of the current term can still make this member the leader. That stays true after it has lost patience
-    /// and asks for the pre-votes of the next term. It cannot know how long the flush of another voter takes (E3).
+    /// Whether votes of the current term can still make this member the leader. That stays true after its election has timed out
+    /// and it asks for the pre-votes of the next term. It cannot know how long the flush of another voter takes (E3).
     /// </summary>
     public bool CountsVotes => votes.Length > 0;
 

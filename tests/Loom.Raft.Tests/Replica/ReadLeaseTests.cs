@@ -96,7 +96,8 @@ public sealed class ReadLeaseTests
         {
             Delay = (from, to) => (from == 3 || to == 3 ? 150 : 1) * ReplicaCluster.Millisecond,
         };
-        (leader, standby) = (cluster.WaitForLeader(), cluster.Nodes[3]);
+        leader = cluster.WaitForLeader();
+        standby = cluster.Nodes[3];
         cluster.Settle(leader);
         SetDuration(Duration);
         cluster.Run(2000);
