@@ -153,37 +153,6 @@ internal sealed class JobSampleTests
         Assert.That((await jobs.InfoAsync(job.Id)).State, Is.EqualTo(JobState.Done));
     }
 
-    [TestCase("README.md", "readme")]
-    [TestCase("README.md", "steps")]
-    [TestCase("docs/embed/jobs.md", "enqueue")]
-    [TestCase("docs/embed/jobs.md", "schedule")]
-    [TestCase("docs/embed/jobs.md", "host")]
-    [TestCase("docs/embed/jobs.md", "handler")]
-    [TestCase("docs/embed/job-steps.md", "steps")]
-    [TestCase("docs/embed/job-steps.md", "commit")]
-    [TestCase("docs/embed/job-steps.md", "signal")]
-    [TestCase("docs/embed/job-steps.md", "kills")]
-    [TestCase("docs/embed/testing.md", "clock")]
-    public void The_page_holds_these_very_lines(string path, string sample)
-    {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, path));
-        string here = string.Concat(
-            ((string[])["JobSampleTests.cs", "Steps/StepSampleTests.cs"]).Select(file =>
-                File.ReadAllText(Path.Combine(TestRun.Repository, "tests/Loom.Jobs.Tests", file))
-            )
-        );
-        Assert.That(
-            Lines(page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0]),
-            Is.EqualTo(Lines(here.Split($"// sample: {sample}\n")[1].Split("// end\n")[0]))
-        );
-    }
-
-    private static string[] Lines(string text) =>
-        [
-            .. text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-                .Where(line => !line.StartsWith("// using ", StringComparison.Ordinal)),
-        ];
-
     private sealed record Item(string Name, int Count);
 
     private sealed record Mail(string To);

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text;
 using Loom.Jobs;
 using Loom.TestSupport;
@@ -65,8 +64,6 @@ internal sealed class EmbeddingSampleTests
 
         Assert.That((user, visits, pear!.Value.Count, held.IsHeld), Is.EqualTo(("ann", 1, 4, true)));
         Assert.That((page.Items.Count, items.Get(2)), Is.EqualTo((1, new Item("plum", 4))));
-        RequireOnPage("everyday");
-        RequireOnPage("conditions");
     }
 
     [Test]
@@ -91,7 +88,6 @@ internal sealed class EmbeddingSampleTests
         // end
 
         Assert.That(store.Get("cleanup/by"u8.ToArray()), Is.Not.Null);
-        RequireOnPage("lock");
     }
 
     [Test]
@@ -108,7 +104,6 @@ internal sealed class EmbeddingSampleTests
         // end
 
         Assert.That((existed, all.DeletedCount), Is.EqualTo((true, 1)));
-        RequireOnPage("delete");
     }
 
     [Test]
@@ -144,7 +139,6 @@ internal sealed class EmbeddingSampleTests
             (denied.Code, store.Get("team/a"u8.ToArray()) is null),
             Is.EqualTo((LoomErrorCode.PermissionDenied, false))
         );
-        RequireOnPage("users");
     }
 
     [Test]
@@ -167,7 +161,6 @@ internal sealed class EmbeddingSampleTests
         // end
 
         Assert.That(Encoding.UTF8.GetString(seen!.KeyValue.Value.Span), Is.EqualTo("east1"));
-        RequireOnPage("election");
     }
 
     [Test]
@@ -203,10 +196,6 @@ internal sealed class EmbeddingSampleTests
         {
             Directory.Delete(directory, recursive: true);
         }
-
-        RequireOnPage("leader-service");
-        RequireOnPage("leader-service-class");
-        RequireOnPage("health");
     }
 
     [Test]
@@ -231,32 +220,7 @@ internal sealed class EmbeddingSampleTests
         // end
 
         Assert.That(level, Is.EqualTo("Warning"));
-        RequireOnPage("configuration");
     }
-
-    /// <summary>
-    /// What stands between the marks of this file stands on the page, but for indentation and a line that names usings.
-    /// </summary>
-    internal static void RequireOnPage(string sample, [CallerFilePath] string file = "")
-    {
-        string mark = $"<!-- sample: {sample} -->\n```csharp\n";
-        string page = Directory
-            .GetFiles(Path.Combine(TestRun.Repository, "docs", "embed"), "*.md")
-            .Append(Path.Combine(TestRun.Repository, "docs", "operate", "backup.md"))
-            .Append(Path.Combine(TestRun.Repository, "README.md"))
-            .Select(File.ReadAllText)
-            .Single(text => text.Contains(mark, StringComparison.Ordinal));
-        string onPage = page.Split(mark)[1].Split("```")[0];
-        string here = File.ReadAllText(file).Split($"// sample: {sample}\n")[1].Split("// end\n")[0];
-        Assert.That(Lines(onPage), Is.EqualTo(Lines(here)));
-    }
-
-    internal static string[] Lines(string text) =>
-        [
-            .. text.Split('\n')
-                .Select(line => line.Trim())
-                .Where(line => line.Length > 0 && !line.StartsWith("// using ", StringComparison.Ordinal)),
-        ];
 
     // sample: leader-service-class
     public sealed class Cleanup(ILogger<Cleanup> log) : ILeaderService

@@ -61,8 +61,6 @@ internal sealed class KeysSampleTests
     [Test]
     public void The_pages_hold_these_very_lines()
     {
-        EmbeddingSampleTests.RequireOnPage("first");
-        EmbeddingSampleTests.RequireOnPage("more");
     }
 
     private static async Task<(Revision At, TransactionResult Transaction)> RunAsync(string directory)

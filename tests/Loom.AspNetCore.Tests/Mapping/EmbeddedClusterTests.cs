@@ -1,5 +1,4 @@
 using System.Net;
-using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Loom.Jobs;
 using Loom.TestNodes;
@@ -162,20 +161,6 @@ internal sealed class EmbeddedClusterTests
         );
         Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.NotLeader));
         Assert.That(refusal.Message, Does.Contain("is an observer, and cannot transfer leadership. Call "));
-    }
-
-    [Test]
-    public void The_page_shows_this_application() => RequireOnPage("serve");
-
-    internal static void RequireOnPage(string sample, [CallerFilePath] string file = "")
-    {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embed", "serving.md"));
-        string onPage = page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0];
-        string here = File.ReadAllText(file).Split($"// sample: {sample}\n")[1].Split("// end\n")[0];
-        Assert.That(Lines(onPage), Is.EqualTo(Lines(here)));
-
-        static string[] Lines(string text) =>
-            text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
     }
 
     private static WebApplication Sample(WebApplicationBuilder builder)

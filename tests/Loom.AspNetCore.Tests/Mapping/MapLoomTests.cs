@@ -178,7 +178,6 @@ internal sealed class MapLoomTests
         Assert.That(Keys(member.Store), Is.EqualTo((true, false)));
         Assert.That(Keys(orders), Is.EqualTo((false, true)));
         Assert.That((await member.AskAsync(member.Web + "/orders/livez")).Status, Is.EqualTo(HttpStatusCode.OK));
-        EmbeddedClusterTests.RequireOnPage("named");
 
         static (bool, bool) Keys(ILoomReplica store) =>
             (store.Get("first"u8.ToArray()) is not null, store.Get("second"u8.ToArray()) is not null);

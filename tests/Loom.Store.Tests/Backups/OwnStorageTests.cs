@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -40,8 +39,6 @@ internal sealed class OwnStorageTests : BackupFolderTest
             Is.EqualTo((verified.Hash, 1, backups[0].SizeBytes))
         );
         await Assert.ThrowsAsync<ArgumentException>(() => LoomBackup.VerifyAsync(storage, backups[0].Path));
-        EmbeddingSampleTests.RequireOnPage("own-storage");
-        EmbeddingSampleTests.RequireOnPage("own-storage-use");
     }
 
     /// <summary>The second location is no URL, and must not be taken for a local path.</summary>

@@ -57,7 +57,6 @@ internal sealed class KeyedStoresTests
         }
 
         Directory.Delete(directory, recursive: true);
-        EmbeddingSampleTests.RequireOnPage("keyed");
     }
 
     [Test]

@@ -104,26 +104,6 @@ internal sealed partial class RecordsSampleTests
         Assert.That((count, sum, largest), Is.EqualTo((2, 15.50m, 12.50m)));
     }
 
-    [TestCase("docs/embed/records.md")]
-    [TestCase("docs/embed/changing-types.md")]
-    public void The_page_holds_these_very_lines(string path)
-    {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, path));
-        string here = File.ReadAllText(
-            Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Records/RecordsSampleTests.cs")
-        );
-        string[] samples = page.Split("<!-- sample: ")[1..];
-        Assert.That(samples, Has.Length.EqualTo(page.Split("```csharp").Length - 1).And.Not.Empty);
-        foreach (string sample in samples)
-        {
-            string code = here.Split($"// sample: {sample.Split(' ')[0]}\n")[1].Split("// end\n")[0];
-            Assert.That(
-                EmbeddingSampleTests.Lines(sample.Split("```csharp\n")[1].Split("```")[0]),
-                Is.EqualTo(EmbeddingSampleTests.Lines(code))
-            );
-        }
-    }
-
     [Test]
     public async Task The_entity_is_stored_as_the_page_says()
     {

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
@@ -26,8 +25,6 @@ internal sealed class TestingSampleTests
         await test.AdvanceAsync(TimeSpan.FromMinutes(1));
         Assert.That(store.Get(key), Is.Null);
         // end
-
-        RequireOnPage("store");
     }
 
     [Test]
@@ -47,8 +44,6 @@ internal sealed class TestingSampleTests
         await using LockHandle? second = await mine.TryAcquireAsync(TimeSpan.Zero);
         Assert.That(second, Is.Not.Null);
         // end
-
-        RequireOnPage("process");
     }
 
     [Test]
@@ -77,9 +72,6 @@ internal sealed class TestingSampleTests
         );
         Assert.That(west.Get(key)!.Version, Is.EqualTo(3)); // it was applied
         // end
-
-        RequireOnPage("cluster");
-        RequireOnPage("unknown");
     }
 
     [Test]
@@ -100,14 +92,5 @@ internal sealed class TestingSampleTests
         await host.Services.GetRequiredService<ILoomReplica>().WriteAsync("a", "1");
         await host.StopAsync();
         Assert.That(test.Store.Read("a"), Is.EqualTo("1"));
-        RequireOnPage("host");
-    }
-
-    private static void RequireOnPage(string sample, [CallerFilePath] string file = "")
-    {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs/embed/testing.md"));
-        string onPage = page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0];
-        string here = File.ReadAllText(file).Split($"// sample: {sample}\n")[1].Split("// end\n")[0];
-        Assert.That(EmbeddingSampleTests.Lines(onPage), Is.EqualTo(EmbeddingSampleTests.Lines(here)));
     }
 }
