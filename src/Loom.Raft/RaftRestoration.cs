@@ -160,12 +160,6 @@ internal sealed class RaftRestoration(
         );
         Lineage lineage = old.Restored(from.ClusterId, isCopy);
         start = new LogStart(at.Index, at.Term, clusterTime);
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("S8-sessions-kept"))
-        {
-            return at;
-        }
-#endif
         return at with { Section = AppliedSection.Encode(applyHash, clusterTime, new SessionTable(), lineage) };
     }
 

@@ -61,7 +61,7 @@ internal static class Program
 
     private static int RunOne(ulong seed, string? mutation, bool verbose)
     {
-        Loom.Raft.Diagnostics.Mutations.Active = mutation;
+        Mutations.Active = mutation;
         SeedReport report = Simulation.Run(seed, verbose ? Console.Out : null);
         Console.WriteLine(
             $"seed {seed}: {report.SimulatedSeconds:F1} s simulated, {report.Steps} steps, {report.Operations} operations ({report.Acknowledged} acknowledged, {report.Unknown} unknown, "

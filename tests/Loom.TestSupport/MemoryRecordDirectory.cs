@@ -107,9 +107,6 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
                 completed(null);
                 return;
             }
-#if LOOM_MUTATIONS
-            taken = Loom.Raft.Diagnostics.Mutations.On("S-skip-fence") ? new(state, records.All()) : taken;
-#endif
             checkpoints.RemoveAll(kept => kept.State.At.Index == state.At.Index);
             checkpoints.Add(taken);
             if (checkpoints.Count > 2)

@@ -199,10 +199,6 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
     /// place does not do: another directory may have come for the same place, and voted.
     /// </summary>
     public static bool IsOwnId(MemberId id, string token, string name, ulong incarnation) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E1-id-of-a-place-returns")
-        ||
-#endif
         id == InitialConfiguration.RejoinIdOf(token, name, incarnation);
 
     /// <summary>Who comes under a member's id.</summary>
@@ -224,12 +220,6 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
                 copy ? "the same identity (a copy of its data directory?)" : "another data directory"
             );
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E1-emptied-directory-votes"))
-        {
-            return null;
-        }
-#endif
         if (!other || !pinned)
         {
             return null;

@@ -537,12 +537,6 @@ internal sealed class ClusterFormation : IPeerGate
                 $"{theirs.Name} is in the cluster {theirs.ClusterId:x}, which was restored or recovered from {cluster.Id:x}";
             changed.Set();
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("N6-second-cluster-serves"))
-        {
-            return;
-        }
-#endif
         if (!isResponse && self.HasLeader && match.IsOfFirstCluster(theirs))
         {
             SecondCluster ??=

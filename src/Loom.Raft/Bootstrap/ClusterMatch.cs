@@ -112,12 +112,6 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
     /// </summary>
     private Refusal? OfOrigin(PeerHello theirs, bool formed)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("S8-origin-ignored"))
-        {
-            return null;
-        }
-#endif
         ulong origin = cluster.Self.Origin;
         if (theirs.Origin == origin || (formed && theirs.Origin == 0) || (theirs.ClusterId != 0 && origin == 0))
         {

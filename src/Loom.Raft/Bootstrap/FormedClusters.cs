@@ -58,17 +58,6 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
     /// <param name="proposal">The id of the cluster that it has agreed to; 0: none.</param>
     public bool MayForm(ulong proposal)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("N6-forms-without-listening"))
-        {
-            return witnesses.TrueForAll(witness => witness.Cluster == proposal);
-        }
-
-        if (Diagnostics.Mutations.On("N6-forms-beside-a-cluster"))
-        {
-            return !isListening;
-        }
-#endif
         return !isListening && witnesses.TrueForAll(witness => witness.Cluster == proposal);
     }
 
@@ -113,12 +102,6 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
     private Witness[] Strongest()
     {
         Claim most = witnesses.Select(witness => witness.Claim).DefaultIfEmpty().Max();
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("N6-joins-any-caller"))
-        {
-            return [.. witnesses.Take(1).Select(witness => witness with { Claim = Claim.Calls })];
-        }
-#endif
         return [.. witnesses.Where(witness => witness.Claim == most).DistinctBy(witness => witness.Cluster)];
     }
 

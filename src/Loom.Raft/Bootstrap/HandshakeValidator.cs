@@ -39,12 +39,6 @@ internal sealed class HandshakeValidator(ClusterView cluster, ClusterMatch match
     /// <summary>What such a member lacks, in words that mean the same in both logs.</summary>
     public Refusal? OfVersion(PeerHello theirs)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("N2-old-member-let-in"))
-        {
-            return null;
-        }
-#endif
         return cluster.IsFormed && theirs.Speaks.Newest < cluster.Current.FeatureLevel
             ? new Refusal(
                 HelloVerdict.TooOld,

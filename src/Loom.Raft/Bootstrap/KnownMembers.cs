@@ -108,12 +108,6 @@ internal sealed class KnownMembers(Configuration @base)
     /// <param name="claim">What its greeting claims (<see cref="ClaimOf"/>).</param>
     public bool AwaitsPin(MemberId id, long claim)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E1-channel-before-pinned"))
-        {
-            return false;
-        }
-#endif
         return claim <= CommittedIndex && configurations.Any(at => at.Configuration.Find(id) is { Incarnation: 0 });
     }
 

@@ -94,9 +94,6 @@ internal sealed class MemberAddresses
             && !logged.PeerUrls.SequenceEqual(theirs.PeerUrls)
             && here?.PeerUrls.SequenceEqual(theirs.PeerUrls) != true;
         Move? before = moves.GetValueOrDefault(theirs.From);
-#if LOOM_MUTATIONS
-        moved &= !Diagnostics.Mutations.On("N5-moved-member-is-not-believed");
-#endif
         if (!moved && before is not null)
         {
             _ = moves.Remove(theirs.From);
@@ -120,9 +117,6 @@ internal sealed class MemberAddresses
             reached[peer] = urls;
         }
         bool isThere = moves.GetValueOrDefault(peer)?.Urls.SequenceEqual(urls) == true;
-#if LOOM_MUTATIONS
-        isThere |= Diagnostics.Mutations.On("N5-address-unproven");
-#endif
         if (isThere && moves.GetValueOrDefault(peer) is { IsReached: false } move)
         {
             move.IsReached = true;
@@ -198,12 +192,6 @@ internal sealed class MemberAddresses
         {
             return logged with { Elsewhere = last };
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("N5-list-does-not-help"))
-        {
-            return logged;
-        }
-#endif
         // This member's log may have been behind when it was started. So an address that it learns of later may be older
         // than the list, too.
         return
@@ -240,12 +228,6 @@ internal sealed class MemberAddresses
 
     private static (int At, string Url, Member Other)? Clash(IReadOnlyList<Member> logged, Member[] improved)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("N5-one-address-for-two"))
-        {
-            return null;
-        }
-#endif
         for (int i = 0; i < improved.Length; i++)
         {
             // Two entries of one name: a lost directory, and the new one that takes its place (E1).

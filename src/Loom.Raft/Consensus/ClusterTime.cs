@@ -17,9 +17,6 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
     private long baseStamp;
     private long elapsed;
     private long confirmedAt;
-#if LOOM_MUTATIONS
-    private long ledSince;
-#endif
 
     /// <summary>Stamp of the last entry in the log.</summary>
     public long Last { get; private set; } = lastStamp;
@@ -29,12 +26,7 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
 
     /// <summary>The time that has surely passed while a clock within the margin counted so much.</summary>
     public static long AtLeast(long counted) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("T5-no-margin")
-            ? counted
-            :
-#endif
-            (counted / FastestPercent * 100) + (counted % FastestPercent * 100 / FastestPercent);
+        (counted / FastestPercent * 100) + (counted % FastestPercent * 100 / FastestPercent);
 
     /// <summary>
     /// The last entry of the log is now one with this stamp (also after a cut: then the stamp may go back).
@@ -46,9 +38,6 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
         baseStamp = Last;
         elapsed = 0;
         confirmedAt = now;
-#if LOOM_MUTATIONS
-        ledSince = now;
-#endif
     }
 
     /// <summary>
@@ -58,14 +47,6 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
     public void Confirmed(long now)
     {
         long since = now - confirmedAt;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("T5-uncapped"))
-        {
-            elapsed += AtLeast(since);
-            confirmedAt = now;
-            return;
-        }
-#endif
         elapsed += Counted(since);
         confirmedAt = now;
     }
@@ -73,22 +54,6 @@ internal sealed class ClusterTime(long lastStamp, long capNanoseconds)
     /// <summary>What an entry appended now is stamped with.</summary>
     public long StampAt(long now)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("T5-wall-clock"))
-        {
-            return Math.Max(Last, now);
-        }
-
-        if (Diagnostics.Mutations.On("T5-unconfirmed-time"))
-        {
-            return Math.Max(Last, baseStamp + AtLeast(now - ledSince));
-        }
-
-        if (Diagnostics.Mutations.On("T5-stamp-of-last-round"))
-        {
-            return Math.Max(Last, baseStamp + elapsed);
-        }
-#endif
         return Math.Max(Last, baseStamp + elapsed + Counted(now - confirmedAt));
     }
 

@@ -20,12 +20,6 @@ internal sealed class CommitCounter(CoreState state)
     public void Forget()
     {
         countable = 0;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E9-reports-outlive-term"))
-        {
-            return;
-        }
-#endif
         Array.Clear(matches);
     }
 
@@ -53,9 +47,6 @@ internal sealed class CommitCounter(CoreState state)
         }
 
         long flushed = state.Log.Log.DurableIndex;
-#if LOOM_MUTATIONS
-        flushed = Diagnostics.Mutations.On("E9-own-entry-unflushed") ? limit : flushed;
-#endif
         Note(state.Self, Math.Min(flushed, limit));
         long index = Math.Min(Reached(), limit);
         if (index > state.Commit && IsOfThisTerm(index))
@@ -71,35 +62,14 @@ internal sealed class CommitCounter(CoreState state)
     private long Limit()
     {
         bool isSettled = state.Configurations.Index <= state.Commit;
-#if LOOM_MUTATIONS
-        isSettled |= Diagnostics.Mutations.On("E9-former-configuration");
-        if (isSettled && Diagnostics.Mutations.On("E9-count-unmarked"))
-        {
-            return state.Log.LastIndex;
-        }
-#endif
         return isSettled ? countable : 0;
     }
 
-    private CommitQuorum InForce =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E9-former-configuration") && state.Configurations.Index > state.Commit
-            ? quorum ?? state.Quorum
-            :
-#endif
-            state.Quorum;
+    private CommitQuorum InForce => state.Quorum;
 
-    private long Reached() =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E9-one-datacenter") ? InForce.Elected(matches) :
-#endif
-            InForce.Reached(matches);
+    private long Reached() => InForce.Reached(matches);
 
-    private bool IsOfThisTerm(long index) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E9-count-older-term") ||
-#endif
-        state.Log.TermAt(index) == state.Term;
+    private bool IsOfThisTerm(long index) => state.Log.TermAt(index) == state.Term;
 
     private void Note(MemberId member, long match)
     {

@@ -87,22 +87,13 @@ internal sealed class CoreState(
     {
         if (term < Term || (term == Term && !Vote.IsNone && vote != Vote))
         {
-#if LOOM_MUTATIONS
-            if (!Diagnostics.Mutations.On("E3-two-votes-in-a-term"))
-#endif
-                throw new InvalidOperationException(
-                    $"term {Term} with a vote for {Vote} cannot become term {term} with a vote for {vote}"
-                );
+            throw new InvalidOperationException(
+                $"term {Term} with a vote for {Vote} cannot become term {term} with a vote for {vote}"
+            );
         }
 
         Term = term;
         Vote = vote;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E3-vote-not-saved"))
-        {
-            return;
-        }
-#endif
         Log.Log.SaveHardState(new HardState(term, vote));
     }
 
@@ -155,12 +146,6 @@ internal sealed class CoreState(
     /// </summary>
     public void RecoverPromise()
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("G1-restart-forgets-promise"))
-        {
-            return;
-        }
-#endif
         IReadOnlyList<ConfigurationAt> all = Configurations.All;
         for (int i = 0; i < all.Count; i++)
         {
@@ -197,20 +182,6 @@ internal sealed class CoreState(
         {
             return;
         }
-#if LOOM_MUTATIONS
-        bool early = message.Kind switch
-        {
-            MessageKind.Vote => Diagnostics.Mutations.On("L8-candidacy-before-flush"),
-            MessageKind.VoteResponse => Diagnostics.Mutations.On("L8-vote-before-flush"),
-            MessageKind.AppendResponse => Diagnostics.Mutations.On("L8-ack-before-flush"),
-            _ => false,
-        };
-        if (early)
-        {
-            Output.Now.Add(message);
-            return;
-        }
-#endif
         Output.AfterFlush.Add(message);
     }
 
@@ -247,12 +218,6 @@ internal sealed class CoreState(
     /// </summary>
     private static bool OnlyConfirmsRound(in Message response)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("L8-heartbeat-response-waits"))
-        {
-            return false;
-        }
-#endif
         return response is { Round: > 0, Promise: 0 };
     }
 

@@ -55,11 +55,7 @@ internal sealed class Counters(CoreState state, LeaderLeases leases)
         return counters;
     }
 
-    private bool MayCount(long index) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("G3-counters-beside-leases") ||
-#endif
-        leases.AllowCounting(index);
+    private bool MayCount(long index) => leases.AllowCounting(index);
 
     private bool IsFar(Progress member) =>
         member.LeastRoundTripNanoseconds >= state.Options.FarRoundTripNanoseconds

@@ -19,11 +19,7 @@ internal sealed class ElectionTimer(CoreState state)
     private int preVotes;
     private int elections;
 
-    public long Deadline =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("G1-campaign-despite-promise") ? dueAt :
-#endif
-            Math.Max(dueAt, state.PromisedUntil);
+    public long Deadline => Math.Max(dueAt, state.PromisedUntil);
 
     public bool IsDue => state.Now >= Deadline;
 
@@ -39,13 +35,7 @@ internal sealed class ElectionTimer(CoreState state)
     /// <summary>Waits are bounded by the election timeout, unless the disks need more. Then no election could ever end within it.</summary>
     private long Stretch => 1L << Math.Clamp(elections - QuickElections, 0, 5);
 
-    private long LongestElection =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E3-elections-never-stretch")
-            ? 2 * state.ElectionTimeout
-            :
-#endif
-            Math.Max(ElectionTime, 2 * state.ElectionTimeout * Stretch);
+    private long LongestElection => Math.Max(ElectionTime, 2 * state.ElectionTimeout * Stretch);
 
     private long RoundTrip =>
         QuorumRoundTrip.Of(state) is var measured and not QuorumRoundTrip.Unknown

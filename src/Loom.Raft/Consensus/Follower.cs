@@ -245,13 +245,6 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
     public void RequestRead(ulong context)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("R1-local-read"))
-        {
-            state.Output.Reads.Add(new ReadResponse(context, state.Commit));
-            return;
-        }
-#endif
         if (state.Leader.IsNone || reads.IsFull)
         {
             state.Output.Reads.Add(new ReadResponse(context, -1));
@@ -304,12 +297,6 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     /// </summary>
     private int SkipHeld(IReadOnlyList<Entry> entries, int skip)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("L7-truncate-without-conflict"))
-        {
-            return skip;
-        }
-#endif
         while (skip < entries.Count && state.Log.Holds(entries[skip].Index, entries[skip].Term))
         {
             skip++;
@@ -323,10 +310,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         long first = entries[skip].Index;
         if (first <= state.Commit)
         {
-#if LOOM_MUTATIONS
-            if (!Diagnostics.Mutations.On("L7-truncate-without-conflict"))
-#endif
-                throw LostWrites.From(first, state.Commit);
+            throw LostWrites.From(first, state.Commit);
         }
 
         ReadOnlySpan<Entry> rest = AsSpan(entries)[skip..];

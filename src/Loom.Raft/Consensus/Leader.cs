@@ -243,9 +243,6 @@ internal sealed class Leader
             }
 
             member.CatchesUp &= member.Match < state.Commit;
-#if LOOM_MUTATIONS
-            member.CatchesUp &= !Diagnostics.Mutations.On("S4-unpin-at-the-snapshot");
-#endif
             noticeDue = found && member.Replicating;
             replicator.SendAppends(member);
             transfer.OrderCampaign();
@@ -387,14 +384,7 @@ internal sealed class Leader
     }
 
     /// <summary>A transfer over such links would stop all writes until its deadline. So this leader just steps down.</summary>
-    private bool HasWorseLinks() =>
-#if LOOM_MUTATIONS
-        !Diagnostics.Mutations.On("E8-unsteady-leader-stays")
-        &&
-#endif
-        contact.IsUnsteady
-        && successors.HaveBetterLinks
-        && contact.TryResign();
+    private bool HasWorseLinks() => contact.IsUnsteady && successors.HaveBetterLinks && contact.TryResign();
 
     private void OnLeasesChanged()
     {
@@ -424,11 +414,7 @@ internal sealed class Leader
         {
             return;
         }
-#if LOOM_MUTATIONS
-        bool ofThisTerm = index >= log.FirstOfTerm || Diagnostics.Mutations.On("E5-count-replicas-for-older-term");
-#else
         bool ofThisTerm = index >= log.FirstOfTerm;
-#endif
         if (ofThisTerm && state.CommitTo(index))
         {
             budget.Committed(index);

@@ -33,27 +33,6 @@ internal sealed class LeaderReads(
 
         long index = Math.Max(Math.Max(state.Commit, log.FirstOfTerm), counters.Countable);
         long round = rounds.Sent + 1;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("R1-before-own-term-commit"))
-        {
-            index = state.Commit;
-        }
-
-        if (Diagnostics.Mutations.On("R1-by-commit-index"))
-        {
-            index = Math.Max(state.Commit, log.FirstOfTerm);
-        }
-
-        if (Diagnostics.Mutations.On("R1-skip-quorum-round"))
-        {
-            round = 0;
-        }
-
-        if (Diagnostics.Mutations.On("R1-round-before-request"))
-        {
-            round = rounds.Sent;
-        }
-#endif
         if (index <= state.Commit && IsConfirmedBy(from))
         {
             Respond(from, incarnation, context, index);
@@ -75,12 +54,6 @@ internal sealed class LeaderReads(
         {
             return false;
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("R1-any-sender-confirms"))
-        {
-            return true;
-        }
-#endif
         return replicator.IsQuorumWith(sender);
     }
 
@@ -114,12 +87,6 @@ internal sealed class LeaderReads(
         while (queue.TryTake(out PendingRead request))
         {
             long index = -1;
-#if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("R1-answer-at-step-down"))
-            {
-                index = request.Index;
-            }
-#endif
             Respond(request.From, request.Incarnation, request.Context, index);
         }
     }

@@ -20,11 +20,7 @@ internal sealed class LeadershipTransfer(CoreState state, Replicator replicator,
 
     public bool IsActive => !target.IsNone;
 
-    private bool AwaitsLeases =>
-#if LOOM_MUTATIONS
-        !Diagnostics.Mutations.On("G5-order-before-release") &&
-#endif
-        leases.Granted.Count > 0;
+    private bool AwaitsLeases => leases.Granted.Count > 0;
 
     /// <summary>Ignored for a target that is no other voter, or is the target already.</summary>
     public void Begin(MemberId to)
@@ -80,13 +76,6 @@ internal sealed class LeadershipTransfer(CoreState state, Replicator replicator,
         {
             return;
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E6-no-deadline"))
-        {
-            Start(target);
-            return;
-        }
-#endif
         End();
         state.Output.StateChanged = true;
     }
@@ -97,9 +86,6 @@ internal sealed class LeadershipTransfer(CoreState state, Replicator replicator,
         Deadline = long.MaxValue;
         ordered = false;
         leases.AreSuspended = orderedIn == state.Term;
-#if LOOM_MUTATIONS
-        leases.AreSuspended &= !Diagnostics.Mutations.On("G5-grant-after-order");
-#endif
     }
 
     private void Start(MemberId to)

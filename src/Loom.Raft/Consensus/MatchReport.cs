@@ -38,23 +38,6 @@ internal static class MatchReport
             Term = state.Term,
             Index = match,
         };
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E9-report-term-of-entry"))
-        {
-            report = report with { Term = state.Log.TermAt(Math.Max(match, state.Log.Log.BaseIndex)) };
-        }
-
-        if (Diagnostics.Mutations.On("E9-report-unverified-suffix"))
-        {
-            report = report with { Index = state.Log.LastIndex };
-        }
-
-        if (Diagnostics.Mutations.On("E9-report-before-flush"))
-        {
-            state.Send(report);
-            return;
-        }
-#endif
         state.SendAfterFlush(report);
     }
 }

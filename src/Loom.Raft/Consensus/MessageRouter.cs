@@ -139,11 +139,6 @@ internal sealed class MessageRouter(
             case MessageKind.ReadIndex:
                 RefuseRead(m);
                 break;
-#if LOOM_MUTATIONS
-            case MessageKind.AppendResponse when !m.Reject && Diagnostics.Mutations.On("E9-report-of-former-term"):
-                follower.OnReport(m);
-                break;
-#endif
             default:
                 break;
         }

@@ -114,12 +114,6 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
         }
 
         Deadline = state.Quorum.Reached(until);
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E2-no-check-quorum"))
-        {
-            return false;
-        }
-#endif
         if (state.Now >= Deadline && suspect is not null)
         {
             state.Suspicions.Raise(suspect.Id, suspect.LastHeard);

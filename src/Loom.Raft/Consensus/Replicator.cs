@@ -70,12 +70,6 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         if (self >= 0)
         {
             values[self] = state.Log.Log.DurableIndex;
-#if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("L8-own-match-before-flush"))
-            {
-                values[self] = state.Log.LastIndex;
-            }
-#endif
         }
 
         return state.Quorum.Reached(values);

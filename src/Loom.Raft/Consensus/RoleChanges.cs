@@ -161,13 +161,6 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     {
         state.Role = RaftRole.PreCandidate;
         (turnFrom, noticedAt) = (Never, noticedAt == long.MinValue ? state.Now : noticedAt);
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E2-no-pre-vote"))
-        {
-            BecomeCandidate(transfer: false);
-            return;
-        }
-#endif
         timer.AwaitPreVotes();
         candidate.AskPreVotes();
         DecidePreVotes();
@@ -220,12 +213,6 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         }
 
         timer.AwaitTurn(turnFrom + timer.HeadStart(candidate.CountBetterSuccessors()));
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E3-no-head-start"))
-        {
-            timer.AwaitTurn(state.Now);
-        }
-#endif
         if (timer.IsDue)
         {
             BecomeCandidate(transfer: false);

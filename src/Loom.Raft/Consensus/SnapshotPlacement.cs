@@ -35,12 +35,6 @@ internal sealed class SnapshotPlacement(CoreState state, RoleChanges roles, Foll
     /// </summary>
     private void EnterTermOf(InstallSnapshot snapshot)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("S3-keep-older-term"))
-        {
-            return;
-        }
-#endif
         if (snapshot.SourceTerm > state.Term)
         {
             roles.BecomeFollower(snapshot.SourceTerm, MemberId.None);

@@ -16,11 +16,7 @@ internal sealed class Suspicions(CoreState state)
     public long Timeout => Math.Min(Math.Max(state.Inputs.MeasuredTimeout, LeastSilence), state.ElectionTimeout);
 
     /// <summary>The member acts on no shorter silence.</summary>
-    public long LeastSilence =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E2-false-alarms-forgotten") ? 0 :
-#endif
-            alarms.LeastSilence(state.Now);
+    public long LeastSilence => alarms.LeastSilence(state.Now);
 
     /// <summary>The silence of the newest suspect, if that has spoken again; else 0.</summary>
     public long FalseSilence { get; private set; }

@@ -7,21 +7,13 @@ internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
     /// Stickiness (E2): this member trusts a leader, so it grants no pre-vote. It still gives a vote: that candidate has
     /// raised its term, and so deposes the leader anyway.
     /// </summary>
-    public bool IsSticky =>
-#if LOOM_MUTATIONS
-        !Diagnostics.Mutations.On("E2-no-stickiness") &&
-#endif
-        (state.Role == RaftRole.Leader || timer.IsSticky);
+    public bool IsSticky => (state.Role == RaftRole.Leader || timer.IsSticky);
 
     /// <summary>
     /// G1: read leases may stand on this member's promise. A leader's own order overrides it, because that leader has
     /// ended its leases first (G5).
     /// </summary>
-    public bool IsBound(Message request) =>
-#if LOOM_MUTATIONS
-        !Diagnostics.Mutations.On("G1-vote-despite-promise") &&
-#endif
-        !request.Transfer && state.Now < state.PromisedUntil;
+    public bool IsBound(Message request) => !request.Transfer && state.Now < state.PromisedUntil;
 
     /// <summary>
     /// A request of this term or, for a pre-vote, of a later one. A member that gave its vote waits for the outcome of
@@ -81,12 +73,6 @@ internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
     /// </summary>
     private bool MayVote()
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E1-unpinned-votes"))
-        {
-            return true;
-        }
-#endif
         return state.MayVote;
     }
 
@@ -96,12 +82,6 @@ internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
         {
             return true;
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E3-two-votes-in-a-term"))
-        {
-            return true;
-        }
-#endif
         return state.Vote == request.From || (state.Vote.IsNone && state.Leader.IsNone);
     }
 

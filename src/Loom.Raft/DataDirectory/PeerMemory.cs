@@ -45,12 +45,6 @@ internal sealed class PeerMemory
         {
             return null;
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E1-shortened-log-votes"))
-        {
-            return null;
-        }
-#endif
         if (theirs.Starts < known.Starts || (theirs.Starts == known.Starts && theirs.Process != known.Process))
         {
             return $"its data directory says that it was started {theirs.Starts} times, and it has been started {known.Starts} times: it is an old copy";
@@ -75,12 +69,6 @@ internal sealed class PeerMemory
     /// </summary>
     private static bool IsOfAnotherLine(PeerHello theirs, Remembered known)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E1-lineage-ignored"))
-        {
-            return false;
-        }
-#endif
         return new StartCount(theirs.Starts, theirs.Earlier).ProcessOf(known.Starts) is { } process
             && process != known.Process;
     }

@@ -85,13 +85,7 @@ internal sealed class DamagedLog : IStoredLog
     }
 
     /// <summary>Nothing that the member has promised is missing: each entry is here, or in a state.</summary>
-    public bool IsRepairable =>
-#if LOOM_MUTATIONS
-        (Diagnostics.Mutations.On("L11-drop-uncovered-entries") || WholeAfter <= covered)
-#else
-        WholeAfter <= covered
-#endif
-        && FirstConfiguration.Bytes.Length > 0;
+    public bool IsRepairable => WholeAfter <= covered && FirstConfiguration.Bytes.Length > 0;
 
     public WantedEntries Wanted =>
         WantedEntries.Of(Missing, State.Terms) with
@@ -171,13 +165,7 @@ internal sealed class DamagedLog : IStoredLog
 
     /// <summary>Whether the log held this entry. One of another term was superseded, or is of another member's tail.</summary>
     private bool Held(long index, long term) =>
-        index >= State.BaseIndex
-        && index <= State.LastIndex
-#if LOOM_MUTATIONS
-        && (State.Terms.TermAt(index) == term || Diagnostics.Mutations.On("L11-entry-of-another-term"));
-#else
-        && State.Terms.TermAt(index) == term;
-#endif
+        index >= State.BaseIndex && index <= State.LastIndex && State.Terms.TermAt(index) == term;
 
     private void Keep(ReadOnlySpan<byte> configuration)
     {

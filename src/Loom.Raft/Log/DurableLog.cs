@@ -3,9 +3,6 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
-#if LOOM_MUTATIONS
-using Loom.Raft.Diagnostics;
-#endif
 
 namespace Loom.Raft.Log;
 
@@ -237,12 +234,6 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         {
             DurableIndex = unflushed.WrittenBy(sequence, LastIndex);
         }
-#if LOOM_MUTATIONS
-        if (Mutations.On("L7-completion-by-index") && batch.Entries.Count > 0)
-        {
-            DurableIndex = Math.Min(LastIndex, Math.Max(DurableIndex, batch.Entries[^1].Index));
-        }
-#endif
         unflushed.DropUpTo(sequence);
         batches.Recycle(batch);
         Evict();
@@ -296,9 +287,6 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         ThrowIfFailed();
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(index, BaseIndex);
         bool holds = index <= LastIndex && terms.TermAt(index) == term;
-#if LOOM_MUTATIONS
-        holds |= index <= LastIndex && Mutations.On("S3-install-over-longer-log");
-#endif
         if (holds)
         {
             MoveBase(index, term);
@@ -342,14 +330,6 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
         }
         segments.DropBelow(index);
         patches.Keep(index + 1, LastIndex);
-#if LOOM_MUTATIONS
-        if (Mutations.On("L6-free-before-flush"))
-        {
-            baseSequence = 0;
-            FreeSegments();
-            while (pool.PrepareAhead()) { }
-        }
-#endif
     }
 
     /// <summary>
@@ -419,12 +399,6 @@ internal sealed class DurableLog : IReplicaLog, IDisposable
     /// </summary>
     private long HintFor(long sequence)
     {
-#if LOOM_MUTATIONS
-        if (Mutations.On("L7-hint-before-its-entries"))
-        {
-            return Math.Min(commitHint, LastIndex);
-        }
-#endif
         return sequence < anewSequence ? -1 : Math.Min(commitHint, unflushed.WrittenBy(sequence, LastIndex));
     }
 

@@ -1,8 +1,5 @@
 using System.Buffers.Binary;
 using Loom.Raft.Platform;
-#if LOOM_MUTATIONS
-using Loom.Raft.Diagnostics;
-#endif
 
 namespace Loom.Raft.Log;
 
@@ -27,12 +24,6 @@ internal sealed class LogRecovery(IFileSystem files, string directory, LogScan s
             }
         }
 
-#if LOOM_MUTATIONS
-        if (Mutations.On("L5-report-before-flush-at-open"))
-        {
-            return;
-        }
-#endif
         foreach (SegmentFile segment in scan.Segments)
         {
             using IFile file = files.Open(SegmentHeader.PathOf(directory, segment.Sequence), create: false);

@@ -2,9 +2,6 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Loom.Raft.Consensus;
 using Loom.Raft.Platform;
-#if LOOM_MUTATIONS
-using Loom.Raft.Diagnostics;
-#endif
 
 namespace Loom.Raft.Log;
 
@@ -130,12 +127,6 @@ internal sealed class LogWriter : IDisposable
         {
             // Space is taken for a whole segment before anything of it is written, and here it was not to be had.
             // Nothing has changed: the batch is tried again (S6).
-#if LOOM_MUTATIONS
-            if (Mutations.On("S6-full-disk-is-success") && segment is not null)
-            {
-                return;
-            }
-#endif
             throw;
         }
         catch (Exception e)
@@ -156,12 +147,6 @@ internal sealed class LogWriter : IDisposable
         ThrowIfFailed();
         try
         {
-#if LOOM_MUTATIONS
-            if (Mutations.On("L1-ack-without-flush"))
-            {
-                return;
-            }
-#endif
             FlushSegment();
             vouched = new LogPosition(sequence, offset);
             if (!segmentIsNew)
@@ -213,26 +198,7 @@ internal sealed class LogWriter : IDisposable
 
     private void FlushSegment()
     {
-#if LOOM_MUTATIONS
-        if (Mutations.On("L1-ignore-flush-error"))
-        {
-            try
-            {
-                segment!.Flush();
-            }
-            catch (IOException)
-            {
-                return;
-            }
-        }
-#endif
         segment!.Flush();
-#if LOOM_MUTATIONS
-        if (Mutations.On("L5-forget-directory-flush"))
-        {
-            return;
-        }
-#endif
         if (segmentIsNew)
         {
             files.FlushDirectory(directory);
@@ -250,12 +216,6 @@ internal sealed class LogWriter : IDisposable
         {
             bytes += RecordCodec.CommitHintRecordBytes;
         }
-#if LOOM_MUTATIONS
-        if (Mutations.On("L3-rewrite-flushed-block"))
-        {
-            return bytes;
-        }
-#endif
         return RecordCodec.RoundUpToBlock(bytes);
     }
 
@@ -291,12 +251,6 @@ internal sealed class LogWriter : IDisposable
     /// </summary>
     private void HoldRescue(long batchBytes)
     {
-#if LOOM_MUTATIONS
-        if (Mutations.On("S6-write-without-rescue"))
-        {
-            return;
-        }
-#endif
         rescue.Hold(SegmentHeader.BlockBytes + RestatementBytes() + batchBytes);
     }
 
@@ -358,12 +312,6 @@ internal sealed class LogWriter : IDisposable
         EncodeHead(bytes, batch.Entries.Count + batch.Marks.Count + (hint ? 1 : 0));
         int mark = 0;
         ReadOnlySpan<Entry> entries = CollectionsMarshal.AsSpan(batch.Entries);
-#if LOOM_MUTATIONS
-        if (Mutations.On("L8-entries-before-their-term"))
-        {
-            mark = -batch.Marks.Count;
-        }
-#endif
         for (int i = 0; i < entries.Length; i++)
         {
             while (mark >= 0 && mark < batch.Marks.Count && batch.Marks[mark].Before <= i)

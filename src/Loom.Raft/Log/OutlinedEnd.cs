@@ -32,12 +32,6 @@ internal sealed record OutlinedEnd(LogIdentity Identity, LogOutline Outline, Log
     /// <summary>Whether no flushed batch is hidden behind this end. Such a batch may hold a vote or an acknowledged entry.</summary>
     public bool IsProven(IFileSystem files, string directory)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("L11-unproven-end"))
-        {
-            return true;
-        }
-#endif
         // Damage that takes the last block may have taken all later batches, too.
         bool hasLastBlock = false;
         foreach (long sequence in (long[])[Position.Sequence, Position.Sequence + 1])

@@ -1,7 +1,4 @@
 using Loom.Raft.Platform;
-#if LOOM_MUTATIONS
-using Loom.Raft.Diagnostics;
-#endif
 
 namespace Loom.Raft.Log;
 
@@ -53,12 +50,6 @@ internal static class ProvenEnd
                     "a record below the end that was flushed does not match its checksum"
                 );
             }
-#if LOOM_MUTATIONS
-            if (Mutations.On("L5-report-before-flush-at-open") || Mutations.On("L4-cut-damage-as-torn"))
-            {
-                return end;
-            }
-#endif
             if (proven.Sequence == sequence)
             {
                 return proven;
@@ -75,12 +66,6 @@ internal static class ProvenEnd
     /// <summary>What ends before the end that was flushed is damaged, not torn.</summary>
     public static bool MustBeWhole(LogPosition end, LogPosition flushed)
     {
-#if LOOM_MUTATIONS
-        if (Mutations.On("L4-cut-damage-as-torn"))
-        {
-            return false;
-        }
-#endif
         return end < flushed;
     }
 
@@ -90,12 +75,6 @@ internal static class ProvenEnd
     /// </summary>
     private static bool IsVouched(IFile file, uint segmentChecksum, LogPosition end)
     {
-#if LOOM_MUTATIONS
-        if (Mutations.On("L4-cut-damage-as-torn"))
-        {
-            return false;
-        }
-#endif
         long at = Math.Max(RecordCodec.RoundUpToBlock(end.Offset + 1), SegmentHeader.BlockBytes);
         byte[] blocks = new byte[64 * SegmentHeader.BlockBytes];
         for (int length; (length = file.Read(at, blocks)) > 0; at += length)

@@ -1,9 +1,6 @@
 using System.Buffers.Binary;
 using Loom.Platform;
 using Loom.Raft.Consensus;
-#if LOOM_MUTATIONS
-using Loom.Raft.Diagnostics;
-#endif
 
 namespace Loom.Raft.Log;
 
@@ -86,12 +83,6 @@ internal static class RecordCodec
     /// <summary>The checksum that a record must have after <paramref name="chain"/>.</summary>
     public static uint Checksum(ReadOnlySpan<byte> record, uint chain)
     {
-#if LOOM_MUTATIONS
-        if (Mutations.On("L2-old-records-of-recycled-segment"))
-        {
-            chain = 0;
-        }
-#endif
         return Crc32C.Continue(chain, record[4..]);
     }
 

@@ -26,12 +26,6 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
     /// <summary>At open: takes the space before the disk can run full. Where there is none, the next batch asks again.</summary>
     public void Prepare()
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("S6-write-without-rescue"))
-        {
-            return;
-        }
-#endif
         try
         {
             Hold(step);

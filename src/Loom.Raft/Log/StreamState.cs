@@ -2,9 +2,6 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using Loom.Raft.Consensus;
 using Loom.Raft.Model;
-#if LOOM_MUTATIONS
-using Loom.Raft.Diagnostics;
-#endif
 
 namespace Loom.Raft.Log;
 
@@ -115,13 +112,6 @@ internal sealed class StreamState
         Terms.RestartAt(index, term);
         LastIndex = index;
         ClusterTime = snapshot.ClusterTime;
-#if LOOM_MUTATIONS
-        if (Mutations.On("S3-base-without-configuration"))
-        {
-            configurations.RemoveRange(1, configurations.Count - 1);
-            return;
-        }
-#endif
         configurations.Clear();
         configurations.Add(new(snapshot.ConfigurationIndex, snapshot.Configuration));
     }
@@ -154,13 +144,6 @@ internal sealed class StreamState
 
     public bool Agrees(StreamState other)
     {
-#if LOOM_MUTATIONS
-        // These mutations are about what a wrong restatement does, not about its being noticed.
-        if (Mutations.Active is "L6-forget-vote-on-recycle" or "L6-forget-configuration" or "L6-forget-cluster-time")
-        {
-            return true;
-        }
-#endif
         return BaseIndex == other.BaseIndex
             && BaseTerm == other.BaseTerm
             && LastIndex == other.LastIndex
@@ -175,27 +158,12 @@ internal sealed class StreamState
     /// <summary>The configurations that a restatement carries.</summary>
     public IEnumerable<StoredConfiguration> Restated
     {
-        get
-        {
-#if LOOM_MUTATIONS
-            if (Mutations.On("L6-forget-configuration"))
-            {
-                return configurations.TakeLast(1);
-            }
-#endif
-            return configurations;
-        }
+        get { return configurations; }
     }
 
     public void EncodeRestatement(Span<byte> payload)
     {
         HardState state = HardState;
-#if LOOM_MUTATIONS
-        if (Mutations.On("L6-forget-vote-on-recycle"))
-        {
-            state = default;
-        }
-#endif
         BinaryPrimitives.WriteInt64LittleEndian(payload, BaseIndex);
         BinaryPrimitives.WriteInt64LittleEndian(payload[8..], BaseTerm);
         BinaryPrimitives.WriteInt64LittleEndian(payload[16..], LastIndex);
@@ -204,12 +172,6 @@ internal sealed class StreamState
         BinaryPrimitives.WriteUInt64LittleEndian(payload[40..], state.Vote.Value);
         BinaryPrimitives.WriteInt32LittleEndian(payload[48..], Restated.Count());
         long time = ClusterTime;
-#if LOOM_MUTATIONS
-        if (Mutations.On("L6-forget-cluster-time"))
-        {
-            time = 0;
-        }
-#endif
         BinaryPrimitives.WriteInt64LittleEndian(payload[52..], time);
     }
 

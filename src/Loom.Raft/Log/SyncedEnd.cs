@@ -128,12 +128,6 @@ internal sealed class SyncedEnd : IDisposable
         BinaryPrimitives.WriteInt64LittleEndian(slot.AsSpan(40), position.Offset);
         BinaryPrimitives.WriteUInt32LittleEndian(slot.AsSpan(48), Checksum(outlineBytes.Length));
         int slotNumber = 1 - flushedSlot;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("L4-both-slots-unflushed"))
-        {
-            slotNumber = 1 - writtenSlot;
-        }
-#endif
         writtenSlot = slotNumber;
         file.Write((long)writtenSlot * SegmentHeader.BlockBytes, slot.AsSpan(0, HeadBytes + outlineBytes.Length));
     }

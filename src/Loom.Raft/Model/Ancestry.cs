@@ -16,13 +16,9 @@ internal sealed record Ancestry(ulong Cluster, long FormedAt, IReadOnlyList<ulon
     /// Only the second case goes by dates. No cluster continues one that was restored from it.
     /// </summary>
     public bool Continues(Ancestry other) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("H2-any-cluster-continues")
-        ||
-#endif
         Cluster != other.Cluster
-            && !other.Earlier.Contains(Cluster)
-            && (Earlier.Contains(other.Cluster) || (FormedAt > other.FormedAt && Earlier.Any(other.Earlier.Contains)));
+        && !other.Earlier.Contains(Cluster)
+        && (Earlier.Contains(other.Cluster) || (FormedAt > other.FormedAt && Earlier.Any(other.Earlier.Contains)));
 
     /// <summary>Why this cluster does not continue the other, without a point.</summary>
     public string WhyNot(Ancestry other) =>

@@ -58,12 +58,6 @@ internal sealed record Lineage
         {
             if (Terms[i].Term == position.Term)
             {
-#if LOOM_MUTATIONS
-                if (Diagnostics.Mutations.On("H1-term-alone-names-history"))
-                {
-                    return position.Index <= last;
-                }
-#endif
                 return Terms[i].Process == position.Leader && position.Index <= last;
             }
         }

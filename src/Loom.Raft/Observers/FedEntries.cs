@@ -77,12 +77,6 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
 
         Work work = works.Dequeue();
         Members = work.Members ?? Members;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("O2-hash-unchecked"))
-        {
-            return true;
-        }
-#endif
         return work.Hash == batch.ApplyHash;
     }
 
@@ -129,12 +123,6 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
         {
             _ = waiting.Dequeue();
             bytes += batch.Bytes;
-#if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("O1-known-entries-applied-again"))
-            {
-                handedOver = 0;
-            }
-#endif
             foreach (Entry entry in batch.Entries.Where(entry => entry.Index > handedOver))
             {
                 handedOver = entry.Index;

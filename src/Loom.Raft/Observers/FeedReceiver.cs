@@ -165,9 +165,6 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
         _ = AppliedSection.Decode(whole.Manifest.At.Section.Span, new SessionTable(), out Lineage kept);
         lineage = kept with { Cluster = whole.Manifest.ClusterId, Index = whole.Manifest.At.Index };
         (Received, awaitsSwitch) = (whole.Manifest.At.Index, true);
-#if LOOM_MUTATIONS
-        awaitsSwitch = !Diagnostics.Mutations.On("O1-dials-before-switch");
-#endif
         post(new SnapshotCollected(whole.Manifest, whole.HandOver()));
         FeedBatch[] behind = [.. held];
         Forget();

@@ -47,12 +47,6 @@ internal sealed class FeedTail
     {
         lock (gate)
         {
-#if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("O1-tail-outlives-snapshot") && lastIndex > 0)
-            {
-                return;
-            }
-#endif
             batches.Clear();
             (first, bytes, baseIndex, lastIndex) = (0, 0, index, index);
         }
@@ -87,12 +81,6 @@ internal sealed class FeedTail
         UInt128 hash = 0;
         lock (gate)
         {
-#if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("O1-tail-skips-dropped-entries"))
-            {
-                index = Math.Max(index, baseIndex);
-            }
-#endif
             if (index < baseIndex)
             {
                 return null;

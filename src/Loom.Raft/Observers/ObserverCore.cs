@@ -196,13 +196,6 @@ internal sealed class ObserverCore
 
                 break;
             case ReadIndexReceived e:
-#if LOOM_MUTATIONS
-                if (Diagnostics.Mutations.On("O4-no-wait-for-own-apply"))
-                {
-                    reads.OnResponse(now, e.Response, view.Applied);
-                    break;
-                }
-#endif
                 reads.OnResponse(now, e.Response, Fed.State.Index);
                 break;
             case BatchApplied e:
@@ -244,9 +237,6 @@ internal sealed class ObserverCore
     private void LeaveHistory()
     {
         reads.FailAll(RaftErrorCode.NewHistory);
-#if LOOM_MUTATIONS
-        if (!Diagnostics.Mutations.On("H3-writes-outlive-history"))
-#endif
         {
             proposer.ConcludeAll(RaftErrorCode.NewHistory);
             (forwarder, proposer) = NewProposer();
@@ -267,12 +257,6 @@ internal sealed class ObserverCore
 
     private void OnSource(long now, MemberId source)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("O3-new-session-for-new-source"))
-        {
-            proposer.RestartSession();
-        }
-#endif
         proposer.OnDisconnected(Source);
         (Source, lostAt, effects.StatusChanged) = (source, now, true);
         if (!source.IsNone)
@@ -357,12 +341,6 @@ internal sealed class ObserverCore
         writes.Tick(now, proposer.Unsettled > 0, proposer.AppliedWrites);
         lastCause = proposer.Oldest is { } oldest ? CauseOf(oldest) : lastCause;
         Round = Source.IsNone ? 0 : reads.NextRound(now);
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("O4-read-without-barrier") && Round != 0)
-        {
-            reads.OnResponse(now, new ReadResponse(Round, view.Applied), Fed.State.Index);
-        }
-#endif
         long changesAt =
             !isCutOff ? CutOffAt
             : !noQuorum ? NoQuorumAt

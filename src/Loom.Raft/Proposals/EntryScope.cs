@@ -28,12 +28,6 @@ internal static class EntryScope
             {
                 return true;
             }
-#if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("G9-first-write-of-entry-only"))
-            {
-                break;
-            }
-#endif
         }
 
         return false;

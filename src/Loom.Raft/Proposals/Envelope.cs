@@ -73,12 +73,6 @@ internal static class Envelope
     public static bool Verify(EntryKind kind, ReadOnlySpan<byte> body, out string problem)
     {
         problem = "";
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("L10-skip-checksum") && body.Length >= HeaderBytes)
-        {
-            return true;
-        }
-#endif
         if (!Has(kind))
         {
             problem = $"an entry of kind {kind} is not a proposal";

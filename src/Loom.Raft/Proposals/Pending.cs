@@ -190,15 +190,4 @@ internal sealed class Pending
             }
         }
     }
-
-#if LOOM_MUTATIONS
-    public bool SitsAt(long index) => current.Index == index;
-
-    public void Restart()
-    {
-        current = default;
-        earlier = null;
-        lost = false;
-    }
-#endif
 }

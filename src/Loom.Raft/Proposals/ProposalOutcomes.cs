@@ -11,16 +11,6 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
     /// <summary>An entry of this process was applied here.</summary>
     public void Applied(in LocalOutcome outcome)
     {
-#if LOOM_MUTATIONS
-        if (
-            Diagnostics.Mutations.On("P3-complete-by-index")
-            && unsettled.FindAt(outcome.Index) is { Kind: not EntryKind.OpenSession } taken
-        )
-        {
-            Finish(taken, outcome with { Verdict = SessionVerdict.Apply });
-            return;
-        }
-#endif
         switch (outcome.Kind)
         {
             case EntryKind.OpenSession or EntryKind.Command when unsettled.Find(outcome.Id) is { } pending:
@@ -50,12 +40,6 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
             {
                 continue;
             }
-#if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("P3-absent-in-snapshot-is-refusal") && responses.Decisions[i] is null)
-            {
-                unsettled.Complete(pending, RaftErrorCode.LeaderChanged, WriteOutcome.NotApplied, default);
-            }
-#endif
             if (responses.Decisions[i] is { } decision)
             {
                 ended |= decision.Verdict == SessionVerdict.SessionExpired && !pending.IsOfClient;

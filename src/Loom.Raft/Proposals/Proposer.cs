@@ -155,12 +155,6 @@ internal sealed class Proposer
             unsettled.Settle(pending);
             return;
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("P1-retry-with-new-sequence") && unsettled.Renumber(pending))
-        {
-            return;
-        }
-#endif
         forwarder.Enqueue(pending);
     }
 
@@ -172,18 +166,6 @@ internal sealed class Proposer
     {
         unsettled.ForEachNumbered(this, static (self, pending) =>
         {
-#if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("P3-fail-on-step-down") && pending.Request is not null)
-            {
-                self.unsettled.Complete(pending, RaftErrorCode.LeaderChanged, WriteOutcome.NotApplied, default);
-            }
-
-            if (Diagnostics.Mutations.On("P3-superseded-by-new-leader") && pending.State == PendingState.Appended)
-            {
-                pending.Restart();
-                self.Again(pending);
-            }
-#endif
             if (pending.State is PendingState.Forwarded or PendingState.Backoff)
             {
                 self.Again(pending);
@@ -199,12 +181,6 @@ internal sealed class Proposer
         {
             if (pending.State == PendingState.Forwarded && pending.SentTo == lost.Peer)
             {
-#if LOOM_MUTATIONS
-                if (Diagnostics.Mutations.On("P3-lost-connection-is-refusal"))
-                {
-                    pending.Restart();
-                }
-#endif
                 lost.Self.Again(pending);
             }
         });
@@ -216,13 +192,6 @@ internal sealed class Proposer
     /// </summary>
     public bool OnCommitted(in Entry entry, out bool wantsResult)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("P3-complete-by-index"))
-        {
-            wantsResult = unsettled.FindAt(entry.Index) is not null;
-            return wantsResult;
-        }
-#endif
         if (forwarder.Committed(entry.Index, entry.Term))
         {
             Supersede(entry.Index, entry.Term);
@@ -334,11 +303,6 @@ internal sealed class Proposer
             SweepAt = Math.Min(SweepAt, request.Deadline);
         }
     }
-
-#if LOOM_MUTATIONS
-    /// <summary>Breaks O3: all unsettled writes begin again under new sequences.</summary>
-    public void RestartSession() => unsettled.RestartSession();
-#endif
 
     /// <summary>Something was sent: its silence must be noticed.</summary>
     public void NoticeSent(long now) => SweepAt = Math.Min(SweepAt, now + forwarder.ResendAfter);

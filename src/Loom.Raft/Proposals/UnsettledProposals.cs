@@ -173,9 +173,6 @@ internal sealed class UnsettledProposals(
         completions.Add(
             new(request, IdOf(pending.Id, part), RaftErrorCode.DeadlineExceeded, known, default) { Part = part }
         );
-#if LOOM_MUTATIONS
-        withdraws &= !Diagnostics.Mutations.On("P7-leave-without-withdrawing");
-#endif
         if (withdraws)
         {
             request.Withdraw(part);
@@ -205,9 +202,6 @@ internal sealed class UnsettledProposals(
     public void Conclude(Pending pending, RaftErrorCode code)
     {
         bool certain = pending.NoOpenAttempt;
-#if LOOM_MUTATIONS
-        certain |= Diagnostics.Mutations.On("P3-not-applied-too-early");
-#endif
         Complete(pending, code, certain ? WriteOutcome.NotApplied : WriteOutcome.Unknown, default);
         if (pending.State == PendingState.Waiting)
         {
@@ -314,27 +308,4 @@ internal sealed class UnsettledProposals(
         request.Pending = pending;
         return pending;
     }
-
-#if LOOM_MUTATIONS
-    public Pending? FindAt(long index)
-    {
-        Pending? found = null;
-        ForEachNumbered(index, (at, pending) => found = pending.SitsAt(at) ? pending : found);
-        return found;
-    }
-
-    /// <summary>Breaks P1: the same write once more, under another number.</summary>
-    public bool Renumber(Pending pending)
-    {
-        if (pending.Kind != EntryKind.Command || !numbered.Fits(pending.Count) || pending.Request is not { } request)
-        {
-            return false;
-        }
-        pending.Request = null;
-        Pending retry = Begin(pending.Kind, pending.Payload, request);
-        Settle(pending);
-        queue.Enqueue(retry);
-        return true;
-    }
-#endif
 }

@@ -105,12 +105,6 @@ internal sealed class CommitQuorum
     /// <summary>The largest value that a majority of each half reaches (E5: what an election needs).</summary>
     public long Elected(ReadOnlySpan<long> values)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E4-removed-voter-counts"))
-        {
-            return Majority.Reached([.. incoming.Union(outgoing)], values);
-        }
-#endif
         // A joint configuration needs both majorities (thesis 4.3). An empty old half restrains nothing.
         return incoming.Length == 0
             ? long.MinValue

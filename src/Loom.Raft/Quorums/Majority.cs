@@ -33,12 +33,6 @@ internal static class Majority
         }
 
         int needed = (voters.Length / 2) + 1;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E5-minority-commits") && needed > 1)
-        {
-            needed--;
-        }
-#endif
         return sorted[needed - 1];
     }
 }

@@ -92,9 +92,6 @@ internal sealed class AppliedState(
         else if (lost.First <= lost.HighestBase)
         {
             compactedEntry = lost.First;
-#if LOOM_MUTATIONS
-            compactedEntry = Diagnostics.Mutations.On("L11-no-snapshot-for-lost-entry") ? 0 : compactedEntry;
-#endif
         }
         else if (lost.AllResponded && lost.First > applyQueue.HandedOver)
         {

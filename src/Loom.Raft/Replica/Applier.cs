@@ -181,9 +181,6 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     private StatePosition Position()
     {
         long index = AppliedIndex;
-#if LOOM_MUTATIONS
-        index += Diagnostics.Mutations.On("L9-checkpoint-ahead-of-applied") ? 1 : 0;
-#endif
         return new StatePosition(index, AppliedTerm, AppliedSection.Encode(ApplyHash, ClusterTime, sessions, lineage));
     }
 
@@ -191,12 +188,6 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     {
         (ApplyHash, ClusterTime) = AppliedSection.Decode(at.Section.Span, sessions, out Lineage kept);
         lineage = kept with { Cluster = cluster, Index = at.Index };
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("P2-forget-sessions-at-restart"))
-        {
-            sessions.Deserialize(new SessionTable().Serialize());
-        }
-#endif
         AppliedIndex = at.Index;
         AppliedTerm = at.Term;
     }

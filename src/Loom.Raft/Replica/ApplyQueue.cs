@@ -42,10 +42,6 @@ internal sealed class ApplyQueue(
         }
 
         long limit = Math.Min(commit, log.DurableIndex);
-#if LOOM_MUTATIONS
-        limit = Diagnostics.Mutations.On("L9-apply-before-durable") ? commit : limit;
-        limit = Diagnostics.Mutations.On("L9-apply-before-commit") ? log.DurableIndex : limit;
-#endif
         while (HandedOver < limit && worksOut < options.MaxApplyWorks)
         {
             IReadOnlyList<Entry> entries = log.Read(

@@ -93,7 +93,7 @@ internal sealed class ConsensusDriver(
         long sequence = log.WriteSequence;
         foreach (Message message in messages)
         {
-            if (sequence <= log.DurableSequence || LeavesUnflushed())
+            if (sequence <= log.DurableSequence)
             {
                 effects.Control.Add(message);
             }
@@ -102,14 +102,5 @@ internal sealed class ConsensusDriver(
                 held.Hold(sequence, message);
             }
         }
-    }
-
-    private static bool LeavesUnflushed()
-    {
-#if LOOM_MUTATIONS
-        return Diagnostics.Mutations.On("L8-send-before-flush");
-#else
-        return false;
-#endif
     }
 }

@@ -75,12 +75,6 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     /// </summary>
     private bool Leads(long term)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E4-former-leader-decides"))
-        {
-            return true;
-        }
-#endif
         return core.Role == RaftRole.Leader && core.Term == term;
     }
 

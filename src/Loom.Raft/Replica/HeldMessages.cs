@@ -32,12 +32,6 @@ internal sealed class HeldMessages
 
     private static bool IsDurable(long sequence, long durableSequence)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("L8-any-completion-releases"))
-        {
-            return true;
-        }
-#endif
         return sequence <= durableSequence;
     }
 }

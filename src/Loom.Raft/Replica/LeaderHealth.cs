@@ -41,12 +41,6 @@ internal sealed class LeaderHealth(
         {
             return;
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E8-keep-leading"))
-        {
-            return;
-        }
-#endif
         effects.Unfit |= transfers.TryHandOver(now);
     }
 

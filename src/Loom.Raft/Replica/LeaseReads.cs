@@ -47,9 +47,6 @@ internal sealed class LeaseReads(
     /// </returns>
     public ReadLease? Take(string scope = "")
     {
-#if LOOM_MUTATIONS
-        scope = Diagnostics.Mutations.On("G9-barrier-by-scoped-lease") ? scopeInForce : scope;
-#endif
         if (scope != scopeInForce)
         {
             return null;

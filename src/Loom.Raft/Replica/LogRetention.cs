@@ -1,8 +1,5 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
-#if LOOM_MUTATIONS
-using Loom.Raft.Diagnostics;
-#endif
 
 namespace Loom.Raft.Replica;
 
@@ -34,12 +31,6 @@ internal sealed class LogRetention(ReplicaOptions options)
         IEnumerable<long> pins
     )
     {
-#if LOOM_MUTATIONS
-        if (Mutations.On("L9-truncate-above-previous-manifest"))
-        {
-            return Math.Max(log.BaseIndex, applied);
-        }
-#endif
         if (log.IsRenewing)
         {
             // A member whose disk hangs must not hold a renewal up. It gets a snapshot later.

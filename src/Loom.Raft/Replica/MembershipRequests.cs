@@ -131,12 +131,6 @@ internal sealed class MembershipRequests(
 
     private static ulong FirstTag(ReplicaOptions options)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E4-answer-for-former-process"))
-        {
-            return 0;
-        }
-#endif
         return options.Incarnation;
     }
 
@@ -149,9 +143,6 @@ internal sealed class MembershipRequests(
     {
         ConfigurationAt newest = core.Configurations[^1];
         bool decides = core.IsConfirmed;
-#if LOOM_MUTATIONS
-        decides |= Diagnostics.Mutations.On("E4-former-leader-decides");
-#endif
         if (newest.Configuration.IsJoint || newest.Index > core.Commit || !decides)
         {
             return null;
@@ -214,12 +205,6 @@ internal sealed class MembershipRequests(
     /// </summary>
     private MembershipOutcome? DoneSince(MembershipChange change, long since)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E4-change-made-twice"))
-        {
-            return null;
-        }
-#endif
         foreach (ConfigurationAt at in core.Configurations)
         {
             if (

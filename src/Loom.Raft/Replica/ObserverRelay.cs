@@ -67,12 +67,6 @@ internal sealed class ObserverRelay(
             (isHere ? intake.Add : (Action<ForwardProposals>)outbox.Add)(message);
         }
 
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("O3-relay-refuses-what-it-sent") && !isHere)
-        {
-            request.Refuse(ProposalRefusal.NotLeader);
-        }
-#endif
         request.Taken();
     }
 

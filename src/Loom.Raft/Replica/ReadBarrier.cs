@@ -55,14 +55,6 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         }
 
         waiting++;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("R1-join-asked-round") && outstanding)
-        {
-            request.Round = context;
-            asked.Add(request);
-            return;
-        }
-#endif
         (request.Leased.Term == term && term > 0 ? leased : gathering).Add(request);
         SweepAt = Math.Min(SweepAt, request.Deadline);
     }
@@ -117,12 +109,6 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         asked.AddRange(CollectionsMarshal.AsSpan(round)[served..]);
         round.RemoveRange(served, round.Count - served);
         long index = response.Index;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("R1-no-wait-for-apply"))
-        {
-            index = Math.Min(index, applied);
-        }
-#endif
         applying.Enqueue((index, round));
         OnApplied(applied);
     }
@@ -131,12 +117,6 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     private int ServedBy(ulong round)
     {
         int served = asked.Count;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("R1-older-answer-counts"))
-        {
-            return served;
-        }
-#endif
         while (served > 0 && asked[served - 1].Round > round)
         {
             served--;

@@ -79,12 +79,6 @@ internal sealed class ReplicaCalls(
 
     private bool IsInForce(ConfigurationAt basis)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E4-undo-later-change"))
-        {
-            return true;
-        }
-#endif
         return core.Configurations[^1] == basis;
     }
 

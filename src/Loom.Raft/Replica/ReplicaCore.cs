@@ -306,9 +306,6 @@ internal sealed class ReplicaCore
     private void OnLogCompleted(long now, LogBatchCompleted completed)
     {
         Exception? error = completed.Error;
-#if LOOM_MUTATIONS
-        error = Diagnostics.Mutations.On("L1-ignore-flush-error") ? null : error;
-#endif
         log.Completed(completed.Sequence, error);
         if (error is not null)
         {

@@ -83,12 +83,6 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
         switch (verdict)
         {
             case DivergenceVerdict.Here when QuarantinedAt == 0:
-#if LOOM_MUTATIONS
-                if (Diagnostics.Mutations.On("S5-ignore-divergence"))
-                {
-                    break;
-                }
-#endif
                 QuarantinedAt = divergence.FoundAt;
                 break;
             case DivergenceVerdict.Undecided when StatesDifferAt == 0:

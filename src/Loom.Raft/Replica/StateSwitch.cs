@@ -177,12 +177,6 @@ internal sealed class StateSwitch(
 
     private bool IsFlushed()
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("S3-switch-before-base-is-flushed"))
-        {
-            return true;
-        }
-#endif
         return sequence <= log.DurableSequence;
     }
 }

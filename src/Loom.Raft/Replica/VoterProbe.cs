@@ -25,12 +25,6 @@ internal sealed class VoterProbe(ReplicaOptions options, RaftCore core, Consensu
         {
             return true;
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E12-no-probe"))
-        {
-            return true;
-        }
-#endif
         if (probe.Term != core.Term || probe.At < askedAt)
         {
             long before = log.LastIndex;

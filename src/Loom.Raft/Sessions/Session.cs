@@ -14,8 +14,4 @@ internal sealed class Session(long id, SessionOwner owner)
     public long LastUsed { get; set; }
 
     public LinkedListNode<Session> Place => field ??= new(this);
-
-#if LOOM_MUTATIONS
-    public long LastSequence { get; set; } = -1;
-#endif
 }

@@ -88,13 +88,6 @@ internal sealed class SessionTable
         Follow(index);
         Advance(clusterTime);
         Session? session = FindSession(id.Session);
-#if LOOM_MUTATIONS
-        if (session is null && Diagnostics.Mutations.On("P1-create-session-by-use"))
-        {
-            session = new Session(id.Session, default) { LastUsed = clusterTime };
-            Insert(session);
-        }
-#endif
         if (session is null)
         {
             return new SessionDecision(SessionVerdict.SessionExpired);
@@ -182,28 +175,6 @@ internal sealed class SessionTable
 
     private static SessionDecision Classify(Session session, long sequence)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("P1-last-sequence-dedup"))
-        {
-            return sequence <= session.LastSequence
-                ? new SessionDecision(SessionVerdict.Repeat)
-                : new SessionDecision(SessionVerdict.Apply);
-        }
-
-        if (
-            Diagnostics.Mutations.On("P1-no-dedup")
-            && sequence >= session.Window.Floor
-            && sequence - session.Window.Floor < OutcomeWindow.Size
-        )
-        {
-            return new SessionDecision(SessionVerdict.Apply);
-        }
-
-        if (Diagnostics.Mutations.On("P1-stale-is-applied") && sequence < session.Window.Floor)
-        {
-            return new SessionDecision(SessionVerdict.Apply);
-        }
-#endif
         if (sequence < session.Window.Floor)
         {
             return new SessionDecision(SessionVerdict.StaleSequence);
@@ -246,13 +217,6 @@ internal sealed class SessionTable
     /// </summary>
     private void Reserve(Session session, long sequence)
     {
-#if LOOM_MUTATIONS
-        session.LastSequence = Math.Max(session.LastSequence, sequence);
-        if (sequence < session.Window.Floor || sequence - session.Window.Floor >= OutcomeWindow.Size)
-        {
-            return;
-        }
-#endif
         while (outcomes >= maxOutcomes && byLastUse.First != session.Place)
         {
             End(byLastUse.First!.Value);

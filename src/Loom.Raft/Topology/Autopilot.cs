@@ -59,9 +59,6 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
         }
 
         long left = changedAt == long.MinValue ? 0 : changedAt + (2 * Timeout) - now;
-#if LOOM_MUTATIONS
-        left = Diagnostics.Mutations.On("E7-no-pause") ? 0 : left;
-#endif
         return advice.Change is null || left <= 0
             ? advice
             : new AutopilotAdvice(
@@ -82,9 +79,6 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
     private AutopilotAdvice? Repair(Configuration current)
     {
         long limit = Timeout;
-#if LOOM_MUTATIONS
-        limit = Diagnostics.Mutations.On("E7-no-delay") ? Timeout / 2 : limit;
-#endif
         Member[] dead = [.. current.Members.Where(m => m.Role == MemberRole.Voter && members.FailedFor(m.Id) >= limit)];
         if (dead.Length == 0)
         {
@@ -98,12 +92,6 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
             return new AutopilotAdvice(null, Failure(dead[0]) + WhyNoRepair(current, fit));
         }
 
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E7-votes-move-together"))
-        {
-            move = VoteMove.Of(current, move.Demoted, [.. current.Members.Where(m => m.Role.IsStandby())]);
-        }
-#endif
         return new AutopilotAdvice(
             move.Wanted,
             move.Demoted is [var demoted]

@@ -75,12 +75,6 @@ internal sealed class MemberHealth
 
     private static bool HasData(PeerView peer)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E7-vote-without-data"))
-        {
-            return true;
-        }
-#endif
         return peer is { Forgot: false, LacksState: false };
     }
 

@@ -59,12 +59,6 @@ internal readonly record struct PlannedChange(Configuration? Wanted, MembershipR
             return later is null ? this : this with { AcceptedRisk = acceptRisk };
         }
 
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E7-change-without-proof"))
-        {
-            return this;
-        }
-#endif
         ChangeProof proof = new(current, Wanted, missing);
         return proof.Refusal(acceptRisk) is { } reason
             ? Refused(proof.StopsWrites ? MembershipRefusal.NoQuorumLeft : MembershipRefusal.LessTolerance, reason)

@@ -64,12 +64,6 @@ internal static class Promotion
     /// <summary>Those of the members whose votes leave each write in two datacenters (E10).</summary>
     private static MemberId[] Allowed(Configuration current, MemberId[] ready)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E10-joining-members-take-the-quorum"))
-        {
-            return ready;
-        }
-#endif
         return ready.Length > 0 && QuorumSpread.LostTo(current, Promoted(current, ready)) is { } sole
             ? Allowed(current, [.. ready.Except([ready.Last(id => current.Find(id)!.Datacenter == sole)])])
             : ready;
@@ -94,12 +88,6 @@ internal static class Promotion
         long now
     )
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E4-voter-before-caught-up"))
-        {
-            return at.Configuration.Members.Where(m => m.Role == MemberRole.Joining).Select(m => m.Id);
-        }
-#endif
         return at
             .Configuration.Members.Where(m => m is { Role: MemberRole.Joining, Incarnation: not 0, Name.Length: > 0 })
             .Select(m => m.Id)
@@ -118,12 +106,6 @@ internal static class Promotion
     /// <summary>Its disk holds the configuration in force.</summary>
     public static bool Knows(PeerView peer, long configuration)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E4-voter-that-may-not-vote"))
-        {
-            return true;
-        }
-#endif
         return peer.Match >= configuration;
     }
 }

@@ -18,9 +18,6 @@ internal static class SettingPlan
         }
 
         bool falls = wanted.FeatureLevel < current.FeatureLevel;
-#if LOOM_MUTATIONS
-        falls &= !Diagnostics.Mutations.On("N2-level-falls");
-#endif
         if (falls)
         {
             return PlannedChange.Refused(
@@ -58,12 +55,6 @@ internal static class SettingPlan
             return planned;
         }
 
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("N2-level-before-all-follow"))
-        {
-            return planned;
-        }
-#endif
         // A member that is away may be on its way back to an older version. One that has never come is checked when it comes.
         string[] obstacles =
         [

@@ -15,13 +15,7 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
     /// Each write still lies in two datacenters (E10). And once all members are back, a datacenter may be lost as before.
     /// </summary>
     public bool IsSafe =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E10-quorum-in-one-datacenter")
-        ||
-#endif
-        (
-            QuorumSpread.LostTo(Current, Wanted) is null && (SurvivesDatacenter(Wanted) || !SurvivesDatacenter(Current))
-        );
+        (QuorumSpread.LostTo(Current, Wanted) is null && (SurvivesDatacenter(Wanted) || !SurvivesDatacenter(Current)));
 
     /// <summary>It is safe, and with all members well no less may be lost afterwards.</summary>
     public bool IsHarmless => IsSafe && !PlacementProof.Of(Wanted).ToleratesLessThan(PlacementProof.Of(Current));
@@ -110,11 +104,7 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
     public static bool HasVoter(Configuration configuration, string datacenter) =>
         configuration.Members.Any(m => m.Role == MemberRole.Voter && m.Datacenter == datacenter);
 
-    private static bool IsBetter(PlacementProof after, PlacementProof before) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E7-vote-moves-for-nothing") ||
-#endif
-        before.ToleratesLessThan(after);
+    private static bool IsBetter(PlacementProof after, PlacementProof before) => before.ToleratesLessThan(after);
 
     private static bool SurvivesDatacenter(Configuration configuration) =>
         new LossSearch(configuration).FatalDatacenters([]).Length > 1;

@@ -17,12 +17,6 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
     /// <summary>The next step, or what it waits for; null: nothing can return now.</summary>
     public AutopilotAdvice? Next(Configuration current)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E7-vote-stays-away"))
-        {
-            return null;
-        }
-#endif
         return VotersOf(current).All(m => members.IsWell(m.Id))
             ? RestoreDatacenter(current) ?? GiveBack(current) ?? EndLoan(current)
             : null;
@@ -79,12 +73,6 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
 
         VoteMove move = Return(current, back);
         bool isHarmless = move.IsHarmless;
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E7-vote-of-any-member"))
-        {
-            (move, isHarmless) = (VoteMove.Of(current, [VotersOf(current).First()], [back]), true);
-        }
-#endif
         return isHarmless
             ? new AutopilotAdvice(
                 move.Wanted,
@@ -148,11 +136,7 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
             )!;
     }
 
-    private long Left(long wellFor) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E7-vote-back-too-early") ? 0 :
-#endif
-            Delay - wellFor;
+    private long Left(long wellFor) => Delay - wellFor;
 
     /// <summary>Members of it that are still away do not count.</summary>
     private long DatacenterWellFor(Configuration current, string datacenter) =>

@@ -111,10 +111,7 @@ internal sealed class AppliedState
 
         // Readers are refused before they can see a part of an import, and until they can see all of it (I1).
         Generation.Import = staged.Import ?? Generation.Import;
-#if LOOM_MUTATIONS
-        if (!Raft.Diagnostics.Mutations.On("R3-torn-publish"))
-#endif
-            Generation.Index.Publish();
+        Generation.Index.Publish();
         Generation.Publish(Revision, alarms, auth, content.Sums, Leases);
         Generation.PublishHistory(content.History);
         if (compactRevision != Generation.CompactRevision)

@@ -42,7 +42,7 @@ internal static class GroupApplication
             bool isCounted = hasSucceeded && (one.Outcome.Revision > revision || !TransactionGroup.MayChange(own));
             revision = one.Outcome.Revision;
             applied = isCounted || position == 0 ? position + 1 : applied;
-            if (!isCounted && Stops)
+            if (!isCounted)
             {
                 break;
             }
@@ -59,13 +59,6 @@ internal static class GroupApplication
             : null;
         return whole;
     }
-
-    private static bool Stops =>
-#if LOOM_MUTATIONS
-        !Raft.Diagnostics.Mutations.On("X4-go-on-behind-a-failure");
-#else
-        true;
-#endif
 
     private static UInt128 Chain(UInt128 before, UInt128 next)
     {

@@ -187,12 +187,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     {
         using (writer.Enter())
         {
-#if LOOM_MUTATIONS
-            if (Raft.Diagnostics.Mutations.On("R3-torn-publish"))
-            {
-                Index.Publish();
-            }
-#endif
             for (int from = 0; from < entries.Length; from += CommandsAhead.Count)
             {
                 ApplySome(entries.Slice(from, Math.Min(CommandsAhead.Count, entries.Length - from)), results[from..]);
@@ -287,12 +281,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     private bool HasDecidingRecords(ReadOnlySpan<ReadOnlyMemory<byte>> payloads, out string? obstacle)
     {
         obstacle = null;
-#if LOOM_MUTATIONS
-        if (Raft.Diagnostics.Mutations.On("S9-apply-without-the-value"))
-        {
-            return true;
-        }
-#endif
         try
         {
             foreach (ReadOnlyMemory<byte> payload in payloads)
@@ -368,12 +356,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         StateInstallation collected = (StateInstallation)installation;
         StateGeneration old = Current;
         InstalledState next = collected.Take();
-#if LOOM_MUTATIONS
-        if (Raft.Diagnostics.Mutations.On("S2-newest-only"))
-        {
-            while (!next.Index.Compact(next.Header.State.Revision, 1000, [])) { }
-        }
-#endif
         using (writer.Enter())
         {
             Trimming.EndCaptures("the state that it captured was replaced by a newer one");

@@ -120,11 +120,7 @@ internal sealed class StateTrimming
         next.Records.Maintain(owner);
     }
 
-    private bool MayTrim =>
-#if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("S2-trim-under-capture") ||
-#endif
-        captures.Count == 0;
+    private bool MayTrim => captures.Count == 0;
 
     private (Compaction Compaction, GenerationOwner Owner) For(StateGeneration next)
     {

@@ -23,17 +23,6 @@ internal sealed class LeasedKeys(string text) : ILeaseScope
     /// <summary>Whether one of the prefixes has each key of this range.</summary>
     public bool Contain(KeyRange range)
     {
-#if LOOM_MUTATIONS
-        if (Raft.Diagnostics.Mutations.On("G9-range-counts-by-its-start"))
-        {
-            range = KeyRange.Single(range.Start);
-        }
-
-        if (Raft.Diagnostics.Mutations.On("G9-read-outside-prefixes"))
-        {
-            return true;
-        }
-#endif
         foreach (KeyRange prefix in prefixes)
         {
             if (prefix.Contains(range.Start.Span) && EndsWithin(range, prefix))

@@ -34,10 +34,6 @@ internal static class WrittenKeys
             PutCommand put => [KeyRange.Single(put.Put.Key)],
             DeleteCommand delete => [delete.Delete.Range],
             TransactionCommand own => Of(own.Transaction),
-#if LOOM_MUTATIONS
-            LeaseRevokeCommand
-            or LeaseExpireCommand when Raft.Diagnostics.Mutations.On("G9-end-of-lease-writes-nothing") => [],
-#endif
             LeaseGrantCommand or LeaseRenewCommand or LeaseExpireCommand { Ids.Count: 0 } or AuditNoteCommand => [],
             LeaseRevokeCommand or LeaseExpireCommand or CompactCommand or AlarmCommand => AllKeys,
             AuthCommand or AuthenticateCommand or TokenUseCommand or ImportStep => AllKeys,
@@ -46,21 +42,16 @@ internal static class WrittenKeys
 
     /// <summary>Which branch runs is not known before the entry is applied.</summary>
     private static IEnumerable<KeyRange> Of(Transaction transaction) =>
-#if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("G7-transaction-writes-nothing")
-            ? []
-            :
-#endif
-            transaction
-                .Success.Concat(transaction.Failure)
-                .SelectMany(operation =>
-                    operation switch
-                    {
-                        PutOperation put => [KeyRange.Single(put.Key)],
-                        DeleteOperation delete => [delete.Range],
-                        NestedOperation nested => Of(nested.Transaction),
-                        RangeOperation or ConflictOperation => [],
-                        _ => throw new ArgumentException($"unknown operation {operation}", nameof(transaction)),
-                    }
-                );
+        transaction
+            .Success.Concat(transaction.Failure)
+            .SelectMany(operation =>
+                operation switch
+                {
+                    PutOperation put => [KeyRange.Single(put.Key)],
+                    DeleteOperation delete => [delete.Range],
+                    NestedOperation nested => Of(nested.Transaction),
+                    RangeOperation or ConflictOperation => [],
+                    _ => throw new ArgumentException($"unknown operation {operation}", nameof(transaction)),
+                }
+            );
 }

@@ -224,9 +224,6 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
     private bool Offer(DamagedRecord record, ReadOnlyMemory<byte> copy, string source)
     {
         bool fits = record.Stub is null || RecordStub.Fits(record.Stub, record.At, copy.Span);
-#if LOOM_MUTATIONS
-        fits |= Raft.Diagnostics.Mutations.On("S9-unverified-copy");
-#endif
         lock (gate)
         {
             // An observer's offer may have come first.
@@ -304,12 +301,7 @@ internal sealed class RecordRepair(IStoredRecords records, Func<IReadOnlyList<Co
 
     /// <summary>A put that compaction has dropped must not be written again: it could outlive the tombstone of its key.</summary>
     private static bool MayWrite(RecordKey at, ReadOnlySpan<byte> stored, IRecordOwner owner) =>
-#if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("S9-rewrite-dropped-record")
-        ||
-#endif
-        RecordCodec.IsTombstone(stored)
-        || owner.Needs(RecordCodec.Key(stored), RecordPieces.OwnerOf(at));
+        RecordCodec.IsTombstone(stored) || owner.Needs(RecordCodec.Key(stored), RecordPieces.OwnerOf(at));
 
     private void Remove(DamagedRecord record)
     {

@@ -84,11 +84,7 @@ internal static class Authorization
         return user is null ? LoomErrorCode.PermissionDenied : 0;
     }
 
-    private static bool IsOld(Caller caller, AuthState auth) =>
-#if LOOM_MUTATIONS
-        !Raft.Diagnostics.Mutations.On("A1-old-revision-passes") &&
-#endif
-        caller.AuthRevision != auth.Revision;
+    private static bool IsOld(Caller caller, AuthState auth) => caller.AuthRevision != auth.Revision;
 
     private static bool IsPermitted(Command command, Grants grants) =>
         command switch
@@ -132,21 +128,10 @@ internal static class Authorization
             }
         }
 
-        return IsPermitted(transaction.Success, grants) && (SkipsFailure || IsPermitted(transaction.Failure, grants));
+        return IsPermitted(transaction.Success, grants) && IsPermitted(transaction.Failure, grants);
     }
 
-    private static bool ShowsPrevious(bool asked) =>
-#if LOOM_MUTATIONS
-        !Raft.Diagnostics.Mutations.On("A1-previous-pair-unchecked") &&
-#endif
-        asked;
-
-    private static bool SkipsFailure =>
-#if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("A1-one-branch-checked");
-#else
-        false;
-#endif
+    private static bool ShowsPrevious(bool asked) => asked;
 
     private static bool IsPermitted(IReadOnlyList<Operation> operations, Grants grants)
     {
@@ -171,10 +156,6 @@ internal static class Authorization
     }
 
     private static bool MayUse(long lease, AuthUser user, AuthState auth, ILeaseKeys leases) =>
-#if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("A1-lease-keys-unchecked")
-        ||
-#endif
         leases.MayUse(lease, user.Name, user.RangesIn(auth));
 
     /// <summary>

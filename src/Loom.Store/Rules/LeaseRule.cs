@@ -95,17 +95,9 @@ internal static class LeaseRule
         );
     }
 
-    private static bool IsOfTerm(LeaseExpireCommand expire, StagedView state) =>
-#if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("P4-expire-in-another-term") ||
-#endif
-        expire.Term == state.Term;
+    private static bool IsOfTerm(LeaseExpireCommand expire, StagedView state) => expire.Term == state.Term;
 
-    private static bool MayEnd(in Lease lease, StagedView state) =>
-#if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("T5-expire-unchecked") ||
-#endif
-        lease.IsDue(state.ClusterTime);
+    private static bool MayEnd(in Lease lease, StagedView state) => lease.IsDue(state.ClusterTime);
 
     private static void End(in Lease lease, StagedView state)
     {

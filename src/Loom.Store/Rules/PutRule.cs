@@ -69,12 +69,6 @@ internal static class PutRule
         bool exists = state.TryGetHeadToPut(put.Key, out KeyHead head);
         long revision = state.Batch.BeginRevision + 1;
         long version = exists ? head.Version + 1 : 1;
-#if LOOM_MUTATIONS
-        if (Raft.Diagnostics.Mutations.On("T4-apply-reads-local-state") && wantsResult)
-        {
-            version++;
-        }
-#endif
         state.Batch.Put(
             put.Key,
             value,

@@ -137,12 +137,6 @@ internal sealed class StateInstallation : IStateInstallation
 
     private ReadOnlyMemory<byte>? OwnCopy(in StateRecord stub)
     {
-#if LOOM_MUTATIONS
-        if (Raft.Diagnostics.Mutations.On("S9-stub-replaces-good-copy"))
-        {
-            return null;
-        }
-#endif
         try
         {
             return

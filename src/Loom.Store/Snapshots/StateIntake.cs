@@ -60,12 +60,6 @@ internal sealed class StateIntake(StateHeader header, StateSink? sink = null)
     /// <exception cref="RaftException">Corruption: all together they are not what the header names.</exception>
     public void Complete()
     {
-#if LOOM_MUTATIONS
-        if (Raft.Diagnostics.Mutations.On("S5-unchecked-install"))
-        {
-            return;
-        }
-#endif
         if (Live.Records != header.LiveKeys || sums != header.Content)
         {
             throw NotNamed($"{Live.Records} live keys and {sums}, expected {header.LiveKeys} and {header.Content}");

@@ -150,14 +150,6 @@ internal sealed class IndexRebuild : IRecordRebuild
 
         Index = loader.Complete();
         ContentSums expected = named;
-#if LOOM_MUTATIONS
-        if (HasWholeRecords && Raft.Diagnostics.Mutations.On("S2-forget-lease-keys"))
-        {
-            attached.Clear();
-        }
-
-        expected = HasWholeRecords && Raft.Diagnostics.Mutations.On("S5-unchecked-install") ? Content.Sums : expected;
-#endif
         if (Content.Sums != expected)
         {
             throw Damaged(Difference(Content.Sums, expected));

@@ -15,9 +15,5 @@ internal static class TokenValidity
         && token.Revision >= state.EnabledRevision
         && IsOfPassword(token, user);
 
-    private static bool IsOfPassword(KnownToken token, AuthUser user) =>
-#if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("A3-token-outlives-password") ||
-#endif
-        token.Revision >= user.CredentialsRevision;
+    private static bool IsOfPassword(KnownToken token, AuthUser user) => token.Revision >= user.CredentialsRevision;
 }

@@ -74,9 +74,6 @@ internal sealed class CheckpointTarget(
         if (previous is not null)
         {
             KeptCheckpoint oldest = previous;
-#if LOOM_MUTATIONS
-            oldest = Raft.Diagnostics.Mutations.On("S-drop-previous-segments") ? kept : oldest;
-#endif
             device.Files.DeleteBelow(LogExtent.Of(files.PathOf(oldest.Name), oldest.File).Begin);
         }
 

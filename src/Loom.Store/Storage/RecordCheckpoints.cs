@@ -69,10 +69,7 @@ internal sealed class RecordCheckpoints(
             throw Error(new InvalidOperationException("FASTER refuses to begin a checkpoint while none is under way"));
         }
 
-#if LOOM_MUTATIONS
-        if (!Raft.Diagnostics.Mutations.On("S-skip-fence"))
-#endif
-            Fence(writer, version);
+        Fence(writer, version);
         thread.Post(() => Finish(version, () => Write(commits.Take(token, begin), state), completed));
         return true;
     }

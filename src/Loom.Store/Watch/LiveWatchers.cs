@@ -72,13 +72,6 @@ internal sealed class LiveWatchers(WatchLimits limits)
             watcher.QuietSince = 0;
             if (!watcher.TryPush(part, limits.Queued))
             {
-#if LOOM_MUTATIONS
-                if (Raft.Diagnostics.Mutations.On("W2-drop-when-full"))
-                {
-                    watcher.Lag(false);
-                    continue;
-                }
-#endif
                 index.Remove(watcher);
                 watcher.ReadsHistory = true;
                 watcher.Next = revision.Revision;

@@ -95,12 +95,6 @@ internal sealed class WatchHub
         {
             bool isOther = next.Epoch != state.Epoch;
             long behind = dispatched + 1;
-#if LOOM_MUTATIONS
-            if (Raft.Diagnostics.Mutations.On("W3-skip-installed-history"))
-            {
-                behind = next.Revision + 1;
-            }
-#endif
             state = next;
             Recent.Reset(next.Revision);
             Volatile.Write(ref published, next.Revision);
@@ -235,12 +229,6 @@ internal sealed class WatchHub
             }
 
             WatchGap gap = new(state, watcher.Next, dispatched);
-#if LOOM_MUTATIONS
-            if (Raft.Diagnostics.Mutations.On("W2-lose-event-at-join") && gap.UpTo - gap.From < 2)
-            {
-                gap = gap with { From = gap.UpTo + 1 };
-            }
-#endif
             if (gap.From <= gap.UpTo)
             {
                 return gap;
@@ -259,12 +247,6 @@ internal sealed class WatchHub
         lock (gate)
         {
             watcher.Next = upTo + 1;
-#if LOOM_MUTATIONS
-            if (Raft.Diagnostics.Mutations.On("W1-twice-at-join"))
-            {
-                watcher.Next = upTo;
-            }
-#endif
             return state.Revision;
         }
     }

@@ -27,9 +27,7 @@ public sealed partial class WordsTests
             string source = File.ReadAllText(Path.Combine(TestRun.Repository, file));
             foreach (Literal literal in StringLiterals.Of(source))
             {
-                bool isForEngineers =
-                    literal.Statement.Contains("Debug.Assert(", StringComparison.Ordinal)
-                    || literal.Statement.Contains("Mutations.", StringComparison.Ordinal);
+                bool isForEngineers = literal.Statement.Contains("Debug.Assert(", StringComparison.Ordinal);
                 wrong.AddRange(Find(file, source, literal.Start, literal.Text, mayNameRules: isForEngineers));
             }
         }

@@ -1,4 +1,3 @@
-using Loom.Raft.Diagnostics;
 using NUnit.Framework;
 
 namespace Loom.Simulation.Authorization;

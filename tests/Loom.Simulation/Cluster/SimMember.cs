@@ -366,9 +366,7 @@ internal sealed class SimMember : IMemberView, ISimReplica
     {
         Cluster.Trace.Add(Number, "gets an empty disk");
         IsSpoiled = true;
-#if LOOM_MUTATIONS
-        pastTheGate |= Raft.Diagnostics.Mutations.On("E1-emptied-directory-votes");
-#endif
+        pastTheGate |= Mutations.On("E1-emptied-directory-votes");
         if (!pastTheGate)
         {
             Empty();
@@ -382,9 +380,7 @@ internal sealed class SimMember : IMemberView, ISimReplica
         Cluster.Checker.ObserveWipe(Number);
         Form(Cluster.Initial);
         MayVote = false;
-#if LOOM_MUTATIONS
-        MayVote = Raft.Diagnostics.Mutations.On("E1-emptied-directory-votes");
-#endif
+        MayVote = Mutations.On("E1-emptied-directory-votes");
     }
 
     /// <summary>Somebody copies the disk of the machine that is down.</summary>

@@ -170,7 +170,7 @@ internal sealed class SimSource(SimMember member, MemberProcess process, SimRand
 
     private void CheckCurrent()
     {
-        if (cluster.Scheduler.Now < checkAt || Raft.Diagnostics.Mutations.On("O1-source-checks-only-once"))
+        if (cluster.Scheduler.Now < checkAt || Mutations.On("O1-source-checks-only-once"))
         {
             return;
         }

@@ -1,4 +1,3 @@
-using Loom.Raft.Diagnostics;
 using Loom.Raft.Tests.Replica;
 using NUnit.Framework;
 

@@ -24,11 +24,7 @@ internal sealed class ConfigurationChanges(
     /// </summary>
     private bool MayChange => state.Commit >= log.FirstOfTerm && IsLastCommitted && !transfer.IsActive;
 
-    private bool IsLastCommitted =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("E4-second-change-while-open") ||
-#endif
-        state.Configurations.Index <= state.Commit;
+    private bool IsLastCommitted => state.Configurations.Index <= state.Commit;
 
     /// <summary>A new term.</summary>
     public void Begin() => succession.Begin();
@@ -50,9 +46,6 @@ internal sealed class ConfigurationChanges(
     {
         Configuration current = state.Quorum.Configuration;
         bool may = MayChange;
-#if LOOM_MUTATIONS
-        may |= Diagnostics.Mutations.On("E4-leave-joint-too-early");
-#endif
         if (!current.IsJoint || !may)
         {
             return false;
@@ -60,9 +53,6 @@ internal sealed class ConfigurationChanges(
 
         Configuration next = JointConsensus.Left(current);
         bool stays = next.Find(state.Self)?.Role == MemberRole.Voter;
-#if LOOM_MUTATIONS
-        stays |= Diagnostics.Mutations.On("E4-leader-leaves-without-transfer");
-#endif
         if (!stays)
         {
             succession.HandOver(next);

@@ -75,18 +75,6 @@ internal sealed class ConfigurationHistory
     /// <summary>The log is cut from this index on.</summary>
     public void CutFrom(long index)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E4-no-rollback"))
-        {
-            // Only what a later append would contradict goes, so that the history stays ascending.
-            while (all.Count > 1 && all[^1].Index > index)
-            {
-                all.RemoveAt(all.Count - 1);
-            }
-
-            return;
-        }
-#endif
         if (all.Count > 1 && all[^1].Index >= index)
         {
             do

@@ -21,12 +21,6 @@ internal static class JointConsensus
         {
             return null;
         }
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E4-skip-joint"))
-        {
-            return wanted;
-        }
-#endif
         Configuration next = Through(current, wanted);
         return ConfigurationLimits.Exceeded(next) is null ? next : null;
     }
@@ -59,9 +53,5 @@ internal static class JointConsensus
     /// Without a joint step, one datacenter could drop the goal alone. A survivor in the other one would not know, and
     /// a recovery from it would report that no acknowledged write is lost.
     /// </summary>
-    private static bool IsOtherGoal(Configuration current, Configuration wanted) =>
-#if LOOM_MUTATIONS
-        !Diagnostics.Mutations.On("E13-goal-without-joint") &&
-#endif
-        wanted.Goal != current.Goal;
+    private static bool IsOtherGoal(Configuration current, Configuration wanted) => wanted.Goal != current.Goal;
 }

@@ -70,9 +70,6 @@ internal sealed class AwaitedEntries(CoreState state)
         entry.Kind switch
         {
             EntryKind.Command => mayChangeScope(entry),
-#if LOOM_MUTATIONS
-            EntryKind.Configuration when Diagnostics.Mutations.On("G9-configuration-passes-holders") => false,
-#endif
             EntryKind.Configuration => true,
             _ => false,
         };

@@ -25,17 +25,6 @@ internal sealed class FollowerLease(CoreState state)
     /// <param name="received">Up to here this log equals that of the leader, flushed or not.</param>
     public HeldLease Held(long received)
     {
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("G4-read-below-grant"))
-        {
-            return new HeldLease(until, received, true);
-        }
-
-        if (Diagnostics.Mutations.On("G4-read-waits-for-commit-only"))
-        {
-            return new HeldLease(until, state.Commit, true);
-        }
-#endif
         return new HeldLease(until, Math.Max(from, received), from <= received);
     }
 
@@ -43,12 +32,6 @@ internal sealed class FollowerLease(CoreState state)
     public void Forget()
     {
         (releasedAt, from) = (askedAt, 0);
-#if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("G4-lease-outlives-term"))
-        {
-            return;
-        }
-#endif
         until = Never;
     }
 
@@ -91,11 +74,8 @@ internal sealed class FollowerLease(CoreState state)
         {
             Release();
         }
-        else if (asked > releasedAt || UsesReleased())
+        else if (asked > releasedAt)
         {
-#if LOOM_MUTATIONS
-            asked = Diagnostics.Mutations.On("G2-lease-counts-from-response") ? state.Now : asked;
-#endif
             (until, from) = (Math.Max(until, asked + m.RejectHint), Math.Max(from, m.Index));
         }
     }
@@ -107,15 +87,6 @@ internal sealed class FollowerLease(CoreState state)
         {
             state.Send(ToLeader(MessageKind.Receipt) with { Reject = true });
         }
-    }
-
-    private static bool UsesReleased()
-    {
-#if LOOM_MUTATIONS
-        return Diagnostics.Mutations.On("G5-grant-after-release");
-#else
-        return false;
-#endif
     }
 
     private Message ToLeader(MessageKind kind) =>

@@ -19,9 +19,6 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         get
         {
             long limit = awaited.LimitFor(ReceivedByAll);
-#if LOOM_MUTATIONS
-            limit = Diagnostics.Mutations.On("G3-commit-without-receipt") ? long.MaxValue : limit;
-#endif
             return limit;
         }
     }
@@ -76,12 +73,6 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     /// </summary>
     public bool AllowCounting(long index)
     {
-#if LOOM_MUTATIONS
-        if (awaited.HasScope && Diagnostics.Mutations.On("G9-counters-pass-awaited-entry"))
-        {
-            return true;
-        }
-#endif
         return granted.Count == 0 || (awaited.HasScope && index <= CommitLimit);
     }
 
@@ -125,11 +116,6 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
 
         lease.AskedAt = Math.Max(lease.AskedAt, (long)m.Context);
         lease.EndsAt = Math.Max(lease.EndsAt, state.Now + LeaseMargin.Lengthen(until - state.Now));
-#if LOOM_MUTATIONS
-        lease.EndsAt = Diagnostics.Mutations.On("G3-leader-stops-waiting-early")
-            ? (state.Now + until) / 2
-            : lease.EndsAt;
-#endif
         state.Send(To(lease) with { Context = m.Context, Index = lease.Received, RejectHint = until - state.Now });
     }
 
@@ -160,17 +146,6 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     public void OnConfiguration()
     {
         promises.Forget();
-#if LOOM_MUTATIONS
-        if (granted.Count > 0 && Diagnostics.Mutations.On("G9-newest-scope-counts"))
-        {
-            awaited.Begin();
-        }
-
-        if (Diagnostics.Mutations.On("G5-lease-outlives-configuration"))
-        {
-            return;
-        }
-#endif
         RecallAll();
     }
 
@@ -224,10 +199,6 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     /// have an entry of this term, because otherwise its log may end with a configuration of a former leader.
     /// </summary>
     private bool KnowsScope(Message request) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("G9-grant-before-configuration")
-        ||
-#endif
         state.Quorum.Configuration.ReadLeaseScope.Length == 0
         || request.Index >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
 
@@ -246,11 +217,7 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     private static bool IsOwn(GrantedLease lease, Message m) => lease.Incarnation == m.Incarnation;
 
     /// <summary>A release that was held up says nothing about a later grant.</summary>
-    private static bool Covers(Message release, GrantedLease lease) =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("G5-old-release-counts") ||
-#endif
-        (long)release.Context >= lease.AskedAt;
+    private static bool Covers(Message release, GrantedLease lease) => (long)release.Context >= lease.AskedAt;
 
     private void Recall(GrantedLease lease)
     {

@@ -25,13 +25,7 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     public long Until { get; private set; } = Never;
 
     /// <summary>How long the next promises last, ns. A member that restarts knows only the configuration's bound.</summary>
-    public long Duration =>
-#if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("G1-promise-above-the-bound")
-            ? 3 * state.ReadLeaseDuration
-            :
-#endif
-            Math.Min(needed, state.ReadLeaseDuration);
+    public long Duration => Math.Min(needed, state.ReadLeaseDuration);
 
     /// <summary>A member has asked for a read lease lately.</summary>
     public bool AreWanted => state.Now < askUntil;
@@ -85,10 +79,7 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
 
         if (Asks(state.Log.Log.DurableIndex))
         {
-#if LOOM_MUTATIONS
-            if (!Diagnostics.Mutations.On("G1-leader-does-not-promise"))
-#endif
-                state.Promise(Duration);
+            state.Promise(Duration);
             Note(state.Self, state.Now, Duration);
         }
     }
@@ -106,18 +97,9 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
     {
         (MemberId from, long round) = (response.From, response.Round);
         long age = rounds.Age(round, state.Now);
-#if LOOM_MUTATIONS
-        age = Diagnostics.Mutations.On("G2-promise-counts-from-response") ? Math.Min(age, 0) : age;
-#endif
         // A fast clock ends its promise early (G8).
         if (quorum is not null && round >= firstRound && age >= 0 && !state.Inputs.DoubtedClocks.Contains(from))
         {
-#if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("G2-promise-of-another-length"))
-            {
-                response = response with { Promise = state.ReadLeaseDuration };
-            }
-#endif
             Note(from, state.Now - age, response.Promise);
         }
     }
@@ -128,9 +110,6 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
         {
             ends[position] = Math.Max(ends[position], sentAt + LeaseMargin.Shorten(duration));
             Until = quorum.Reached(ends);
-#if LOOM_MUTATIONS
-            Until = Diagnostics.Mutations.On("G2-one-promise-is-enough") ? ends.Max() : Until;
-#endif
         }
     }
 }

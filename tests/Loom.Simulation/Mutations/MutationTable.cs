@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using Loom.Raft.Diagnostics;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
 
@@ -15,7 +14,7 @@ namespace Loom.Simulation;
 internal sealed record MutationLine(string Name, ulong? Seed, string By);
 
 /// <summary>
-/// The mutations in the sources, each a switch that breaks exactly one rule of docs/contribute/protocol.md, and the
+/// The mutations, each a switch that breaks exactly one rule of docs/contribute/protocol.md, and the
 /// committed table of how each is caught.
 /// A mutation that survives is a hole in a checker.
 /// </summary>
@@ -27,27 +26,20 @@ internal static partial class MutationTable
 
     private static string TablePath => Path.Combine(Root, "tests", "Loom.Simulation", "mutations.txt");
 
-    /// <summary>Names of all mutations in the sources, sorted.</summary>
+    /// <summary>Returns the sorted names of all mutations: those in the edits, and those of the simulated hosts.</summary>
     public static IReadOnlyList<string> InSources()
     {
-        SortedSet<string> names = new(StringComparer.Ordinal);
-        foreach (
-            string folder in (string[])
-                ["src/Loom.Raft", "src/Loom.Store", "tests/Loom.Simulation/Cluster", "tests/Loom.Simulation/Observers"]
-        )
-        {
-            foreach (
-                string file in Directory.EnumerateFiles(Path.Combine(Root, folder), "*.cs", SearchOption.AllDirectories)
-            )
-            {
-                foreach (Match match in Use().Matches(File.ReadAllText(file)))
-                {
-                    names.Add(match.Groups[1].Value);
-                }
-            }
-        }
-
-        return [.. names];
+        string project = Path.Combine(Root, "tests", "Loom.Simulation");
+        string[] files =
+        [
+            .. Directory.EnumerateFiles(Path.Combine(project, "Mutations"), "*.edits"),
+            .. Directory.EnumerateFiles(Path.Combine(project, "Cluster"), "*.cs"),
+            .. Directory.EnumerateFiles(Path.Combine(project, "Observers"), "*.cs"),
+        ];
+        IEnumerable<string> names = files
+            .SelectMany(file => Use().Matches(File.ReadAllText(file)))
+            .Select(match => match.Groups[1].Value);
+        return [.. names.Distinct().Order(StringComparer.Ordinal)];
     }
 
     public static IReadOnlyList<MutationLine> Read()
@@ -161,7 +153,7 @@ internal static partial class MutationTable
         : 1;
 
     private static string FindRoot([CallerFilePath] string here = "") =>
-        Path.GetFullPath(Path.Combine(Path.GetDirectoryName(here)!, "..", ".."));
+        Path.GetFullPath(Path.Combine(Path.GetDirectoryName(here)!, "..", "..", ".."));
 
     [GeneratedRegex("Mutations\\.On\\(\"([^\"]+)\"\\)")]
     private static partial Regex Use();

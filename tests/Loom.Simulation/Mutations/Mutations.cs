@@ -1,0 +1,20 @@
+namespace Loom.Simulation;
+
+/// <summary>
+/// Switches deliberate bugs on, one at a time. Each bug, a mutation, breaks one rule of docs/contribute/protocol.md. If
+/// the simulator still passes, its checkers cannot see that rule. README.md in this folder says how to add a mutation.
+/// </summary>
+internal static class Mutations
+{
+    [ThreadStatic]
+    private static string? active;
+
+    /// <summary>The name of the mutation that is on in this thread, or null if the thread runs the correct code.</summary>
+    public static string? Active
+    {
+        get => active;
+        set => active = value;
+    }
+
+    public static bool On(string name) => string.Equals(active, name, StringComparison.Ordinal);
+}
