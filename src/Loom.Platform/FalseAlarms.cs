@@ -25,7 +25,7 @@ internal sealed class FalseAlarms
     }
 
     /// <summary>A quarter more than the second longest silence of the last ten minutes; 0 without two.</summary>
-    public long LeastSilence(long now)
+    public long MinSilence(long now)
     {
         (long longest, long second) = (0, 0);
         foreach ((long at, long silence) in alarms)

@@ -18,7 +18,7 @@ internal sealed class PingTimeout
     {
         lock (gate)
         {
-            long ticks = Math.Max(3 * roundTrip.Ticks, alarms.LeastSilence(MonotonicClock.Nanoseconds) / 100);
+            long ticks = Math.Max(3 * roundTrip.Ticks, alarms.MinSilence(MonotonicClock.Nanoseconds) / 100);
             return TimeSpan.FromTicks(Math.Clamp(ticks, Shortest.Ticks, Longest.Ticks));
         }
     }

@@ -2,68 +2,105 @@ using Loom.Raft.Quorums;
 
 namespace Loom.Raft.Consensus;
 
+/// <summary>How a count of votes or of pre-votes stands.</summary>
+internal enum ElectionResult
+{
+    /// <summary>So many voters have refused that the rest cannot be enough.</summary>
+    Lost = -1,
+
+    /// <summary>The voters that have not answered will decide.</summary>
+    Open = 0,
+
+    Won = 1,
+}
+
 /// <summary>
-/// Asks for pre-votes, then for votes, and counts them over the positions of the configuration in force.
+/// Asks the other voters for pre-votes and for votes, and counts their answers. <see cref="RoleChanges"/> decides when
+/// to ask, and acts on the result.
 /// </summary>
 internal sealed class Candidate(CoreState state, Follower follower)
 {
-    private const long Granted = 1;
-    private const long Open = 0;
-    private const long Refused = -1;
+    // A tally has one of these for each position in the configuration. The highest value that a quorum reaches is then
+    // the result of the election.
+    private const long Granted = (long)ElectionResult.Won;
+    private const long Unanswered = (long)ElectionResult.Open;
+    private const long Refused = (long)ElectionResult.Lost;
 
-    /// <summary>The newest request of each other voter for a pre-vote.</summary>
-    private readonly List<(Message Request, long At)> rivals = [];
-    private readonly List<Message> grants = [];
+    /// <summary>The newest request for a pre-vote from each other voter, with the time of its arrival.</summary>
+    private readonly List<(PreVoteRequest Request, long At)> rivals = [];
+    private readonly List<VoteResponse> grants = [];
     private long[] preVotes = [];
 
-    /// <summary>The votes of this member's election in the current term. It is empty if there is no such election.</summary>
+    /// <summary>The tally of this member's election in the current term. It is empty if there is no such election.</summary>
     private long[] votes = [];
 
+    /// <summary>The votes that other voters have given this member in its last election.</summary>
+    public IReadOnlyList<VoteResponse> Grants => grants;
+
     /// <summary>
-    /// The responses of the other voters that have given their vote. A vote proves that the candidate's own is on disk:
-    /// the request left only after the flush (L8).
+    /// The result of the pre-votes so far. They need a full <see cref="CommitQuorum"/>, with its rule on datacenters,
+    /// because a leader that could commit nothing is not worth an election (rule E5).
     /// </summary>
-    public IReadOnlyList<Message> Grants => grants;
+    public ElectionResult PreVoteResult => (ElectionResult)Math.Sign(state.Quorum.Reached(preVotes));
 
-    /// <summary>Positive if the pre-votes are won, negative if they are lost, else zero. They need a CommitQuorum (E5).</summary>
-    public long PreVoteResult => state.Quorum.Reached(preVotes);
-
-    /// <summary>Positive if the votes are won, negative if they are lost, else zero. They need the majorities alone (E5).</summary>
-    public long VoteResult => state.Quorum.Elected(votes);
+    /// <summary>The result of the votes so far. A majority is enough, because it meets every quorum that has committed (rule E5).</summary>
+    public ElectionResult VoteResult => (ElectionResult)Math.Sign(state.Quorum.Elected(votes));
 
     /// <summary>
-    /// Whether votes of the current term can still make this member the leader. That stays true after its election has timed out
-    /// and it asks for the pre-votes of the next term. It cannot know how long the flush of another voter takes (E3).
+    /// Whether votes of the current term can still make this member the leader. That stays true after its election has
+    /// timed out and it asks for the pre-votes of the next term, because it cannot know how long the flush of another
+    /// voter takes (rule E3).
     /// </summary>
     public bool CountsVotes => votes.Length > 0;
 
-    /// <summary>
-    /// Asks whether an election would be won (E2). The term does not change, and no member is disturbed.
-    /// </summary>
+    /// <summary>Asks the other voters whether they would elect this member. No term changes by that (rule E2).</summary>
     public void AskPreVotes()
     {
         preVotes = OwnVoteAlone();
         ForgetFormerRivals();
-        Ask(MessageKind.PreVote, state.Term + 1, transfer: false);
-        rivals.ForEach(rival => CountRequest(rival.Request));
+        bool hasSteppedDown = follower.LastLeader == state.Self;
+        foreach (MemberId voter in OtherVoters())
+        {
+            state.Send(
+                new PreVoteRequest(state.Self, voter, state.Term + 1)
+                {
+                    LastIndex = state.Log.LastIndex,
+                    LastTerm = state.Log.LastTerm,
+                    StalledFor = hasSteppedDown ? state.Now - state.LeaderHeardAt : 0,
+                }
+            );
+        }
+
+        rivals.ForEach(rival => CountAsPreVote(rival.Request));
     }
 
-    /// <summary>Asks for votes in the new term, which is saved with the own vote.</summary>
-    public void AskVotes(bool transfer)
+    /// <summary>Asks the other voters for their votes. The caller has saved the new term, with this member's vote for itself.</summary>
+    public void AskVotes(bool isTransfer)
     {
         votes = OwnVoteAlone();
         grants.Clear();
         ForgetFormerRivals();
-        Ask(MessageKind.Vote, state.Term, transfer);
+        foreach (MemberId voter in OtherVoters())
+        {
+            // The request implies "I have voted for myself". A crash must not make this member forget that (rule L8).
+            state.SendAfterFlush(
+                new VoteRequest(state.Self, voter, state.Term)
+                {
+                    LastIndex = state.Log.LastIndex,
+                    LastTerm = state.Log.LastTerm,
+                    IsTransfer = isTransfer,
+                }
+            );
+        }
     }
 
-    /// <summary>This member leads or follows now, so a vote that still arrives changes nothing.</summary>
+    /// <summary>Ends the count, because this member now leads or follows. A vote that still arrives changes nothing.</summary>
     public void StopCountingVotes() => votes = [];
 
-    /// <summary>Another voter asks for pre-votes, in any role of this one.</summary>
-    public void OnRival(Message request)
+    /// <summary>Remembers another voter's request for pre-votes. It may arrive before this member suspects the leader itself.</summary>
+    public void OnRival(PreVoteRequest request)
     {
-        _ = rivals.RemoveAll(rival => rival.Request.From == request.From || !IsCurrent(rival));
+        rivals.RemoveAll(rival => rival.Request.From == request.From || !IsCurrent(rival));
         if (state.Quorum.IsVoter(state.Quorum.PositionOf(request.From)))
         {
             rivals.Add((request, state.Now));
@@ -71,69 +108,71 @@ internal sealed class Candidate(CoreState state, Follower follower)
 
         if (state.Role == RaftRole.PreCandidate)
         {
-            CountRequest(request);
+            CountAsPreVote(request);
         }
     }
 
-    public void CountPreVote(Message response) =>
-        _ = TryCount(preVotes, response.From, response.Reject ? Refused : Granted);
+    public void CountPreVote(PreVoteResponse response) => TryCount(preVotes, response.From, response.IsGranted);
 
-    public void CountVote(Message response)
+    public void CountVote(VoteResponse response)
     {
-        if (TryCount(votes, response.From, response.Reject ? Refused : Granted) && !response.Reject)
+        if (TryCount(votes, response.From, response.IsGranted) && response.IsGranted)
         {
             grants.Add(response);
         }
     }
 
-    /// <summary>
-    /// The voters that should campaign before this one (E3). One whose log is behind cannot get this member's vote, so it
-    /// does not count. But a leader that has stepped down waits for all: it has the longest log, and the worst links.
-    /// </summary>
-    public int CountBetterSuccessors()
+    /// <summary>Returns the number of voters that should campaign before this one (rule E3). The former leader is not one of them.</summary>
+    public int CountBetterSuccessors() =>
+        OtherVoters().Count(voter => voter != follower.LastLeader && GoesFirst(voter));
+
+    private bool GoesFirst(MemberId voter)
     {
-        int better = 0;
-        for (int i = 0; i < state.Quorum.Count; i++)
+        // A leader that has stepped down has the longest log, but probably the worst links. So it waits for all others.
+        if (follower.LastLeader == state.Self)
         {
-            MemberId id = state.Quorum.Ids[i];
-            bool isBefore =
-                follower.LastLeader == state.Self
-                || ((follower.Predecessors?.Contains(id) ?? id < state.Self) && !IsBehind(id));
-            better += isBefore && state.Quorum.IsVoter(i) && id != state.Self && id != follower.LastLeader ? 1 : 0;
+            return true;
         }
 
-        return better;
+        // Without an order from a leader, the ids decide. A voter whose log is behind cannot get this member's vote.
+        bool isRankedBefore = follower.Predecessors?.Contains(voter) ?? voter < state.Self;
+        return isRankedBefore && !IsBehind(voter);
     }
 
     private bool IsBehind(MemberId voter) =>
-        rivals.Exists(rival => rival.Request.From == voter && IsCurrent(rival) && Compare(rival.Request) > 0);
+        rivals.Exists(rival => rival.Request.From == voter && IsCurrent(rival) && CompareLogWith(rival.Request) > 0);
 
-    /// <summary>A voter that asks has given up on the leader. So its request says how it would respond, half a round trip sooner.</summary>
-    private void CountRequest(Message request)
+    /// <summary>
+    /// Counts a rival's request as its pre-vote for this member. A voter that asks has given up on the leader, and its
+    /// request shows its log. So we know its answer half a round trip before that answer can arrive.
+    /// </summary>
+    private void CountAsPreVote(PreVoteRequest request)
     {
-        if (request.Term == state.Term + 1 && Compare(request) >= 0)
+        if (request.Term == state.Term + 1 && CompareLogWith(request) >= 0)
         {
-            _ = TryCount(preVotes, request.From, Granted);
+            TryCount(preVotes, request.From, isGranted: true);
         }
     }
 
-    /// <summary>Positive: this log is ahead of the rival's.</summary>
-    private int Compare(Message request) =>
-        (state.Log.LastTerm, state.Log.LastIndex).CompareTo((request.LogTerm, request.Index));
+    /// <summary>Returns a positive number if this log is more up to date than the rival's, and 0 if both end alike.</summary>
+    private int CompareLogWith(PreVoteRequest rival) =>
+        (state.Log.LastTerm, state.Log.LastIndex).CompareTo((rival.LastTerm, rival.LastIndex));
 
-    private bool IsCurrent((Message Request, long At) rival) =>
+    /// <summary>Returns whether a request is about the next term, is recent, and came after the leader was last heard.</summary>
+    private bool IsCurrent((PreVoteRequest Request, long At) rival) =>
         rival.Request.Term == state.Term + 1
         && rival.At >= Math.Max(follower.HeardAt, state.Now - (state.ElectionTimeout / 2));
 
-    private bool TryCount(long[] tally, MemberId voter, long vote)
+    /// <summary>Records an answer. Returns false, and records nothing, if the sender is no member or has answered before.</summary>
+    private bool TryCount(long[] tally, MemberId voter, bool isGranted)
     {
         int position = state.Quorum.PositionOf(voter);
-        if (position < 0 || position >= tally.Length || tally[position] != Open)
+        if (position < 0 || position >= tally.Length || tally[position] != Unanswered)
         {
             return false;
         }
 
-        tally[position] = vote;
+        tally[position] = isGranted ? Granted : Refused;
         return true;
     }
 
@@ -144,39 +183,17 @@ internal sealed class Candidate(CoreState state, Follower follower)
         return tally;
     }
 
-    private void ForgetFormerRivals() => _ = rivals.RemoveAll(rival => !IsCurrent(rival));
+    private void ForgetFormerRivals() => rivals.RemoveAll(rival => !IsCurrent(rival));
 
-    private void Ask(MessageKind kind, long term, bool transfer)
+    private IEnumerable<MemberId> OtherVoters()
     {
         CommitQuorum quorum = state.Quorum;
-        bool hasSteppedDown = kind == MessageKind.PreVote && follower.LastLeader == state.Self;
         for (int i = 0; i < quorum.Count; i++)
         {
             MemberId id = quorum.Ids[i];
-            if (!quorum.IsVoter(i) || id == state.Self)
+            if (quorum.IsVoter(i) && id != state.Self)
             {
-                continue;
-            }
-
-            Message request = new()
-            {
-                Kind = kind,
-                From = state.Self,
-                To = id,
-                Term = term,
-                Index = state.Log.LastIndex,
-                LogTerm = state.Log.LastTerm,
-                Transfer = transfer,
-                Context = hasSteppedDown ? (ulong)(state.Now - state.LeaderHeardAt) : 0,
-            };
-            if (kind == MessageKind.PreVote)
-            {
-                state.Send(request);
-            }
-            else
-            {
-                // The request says "I voted for myself": that must not be forgotten (L8).
-                state.SendAfterFlush(request);
+                yield return id;
             }
         }
     }

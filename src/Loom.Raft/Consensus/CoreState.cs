@@ -202,12 +202,12 @@ internal sealed class CoreState(
     /// Whether a message must wait until its term is on this member's disk (L8). A pre-vote and its grant speak of a term
     /// that no member has entered yet.
     /// </summary>
-    private static bool WaitsForItsTerm(in Message message) =>
-        message.Kind switch
+    private static bool WaitsForItsTerm(Message message) =>
+        message switch
         {
-            MessageKind.PreVote => false,
-            MessageKind.PreVoteResponse => message.Reject,
-            MessageKind.HeartbeatResponse => !OnlyConfirmsRound(message),
+            PreVoteRequest => false,
+            PreVoteResponse response => !response.IsGranted,
+            HeartbeatResponse response => !OnlyConfirmsRound(response),
             _ => true,
         };
 
@@ -216,17 +216,14 @@ internal sealed class CoreState(
     /// If it waited for a slow flush, a new leader that needs this member would step down before it came. The next leader
     /// would bring another term to flush, and so on for ever.
     /// </summary>
-    private static bool OnlyConfirmsRound(in Message response)
-    {
-        return response is { Round: > 0, Promise: 0 };
-    }
+    private static bool OnlyConfirmsRound(HeartbeatResponse response) => response is { Round: > 0, PromiseDuration: 0 };
 
     /// <summary>
     /// This directory has the id of a voter, and may not vote (E1). A leader would count its responses for that voter, so
     /// it sends none. The handshake keeps such a directory out too, but safety must not rest on that alone.
     /// </summary>
-    private bool WouldCountAsAnother(in Message message) =>
+    private bool WouldCountAsAnother(Message message) =>
         !MayVote
-        && message.Kind is MessageKind.AppendResponse or MessageKind.HeartbeatResponse
+        && message is AppendAccepted or AppendRefused or HeartbeatResponse
         && Quorum.IsVoter(Quorum.PositionOf(Self));
 }

@@ -5,174 +5,164 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Follows a leader, or waits for one: accepts entries, learns what is committed, passes read requests on.
+/// What a member does while it does not lead: it copies the leader's log, learns how much of it is committed, and asks
+/// the leader about reads.
 /// </summary>
+/// <remarks>
+/// <para>A follower's log may end with entries of a deposed leader, which were never committed and never will be. So it
+/// accepts new entries only if it has the entry before them, with the same term as in the leader's log. Raft proves
+/// that the two logs are then equal up to that entry. Where a new entry differs from an old one, the old one and all
+/// after it are cut off.</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>The follower commits only what it has verified against the leader of this term. Beyond that, an index that
+/// the leader calls committed may hold a different entry here.</item>
+/// <item>It tells the leader that it has an entry only after the flush, because the leader counts on that (rule L8).</item>
+/// <item>It never cuts a committed entry. A leader that demands it has lost acknowledged writes, and this member
+/// stops with an error.</item>
+/// </list>
+/// </remarks>
 internal sealed class Follower(CoreState state, ElectionTimer timer)
 {
     private readonly ForwardedReads reads = new();
     private readonly CommitCounter counter = new(state);
     private readonly FollowerLease lease = new(state);
 
-    /// <summary>
-    /// Up to here this log equals that of the leader of this term: what it may be told to be committed.
-    /// </summary>
+    /// <summary>The index up to which this log is known to equal that of this term's leader, whether flushed or not.</summary>
     private long verified;
 
-    /// <summary>
-    /// What the leader of this term has said that its own log holds, flushed; counted as far as it is committed, for no
-    /// change of leader takes that away from it (E1).
-    /// </summary>
+    /// <summary>The highest index that this term's leader has reported as flushed in its own log.</summary>
     private long leaderFlushed;
 
-    /// <inheritdoc cref="leaderFlushed"/>
+    /// <summary>
+    /// The index up to which the leader's own disk surely holds the log. We remember it so that we can refuse that
+    /// member if it comes back with a shorter log, for example from an old disk image (rule E1). Only the committed part
+    /// counts, because a later leader may rightly truncate the rest.
+    /// </summary>
     public long LeaderHolds => Math.Min(leaderFlushed, state.Commit);
 
-    /// <summary>The leader that was heard last, or this member if it has led since. None at a start.</summary>
+    /// <summary>The leader that was heard last, or this member if it has led since. It is None after a start.</summary>
     public MemberId LastLeader { get; private set; }
 
-    /// <summary>When another leader was last heard.</summary>
+    /// <summary>The time at which this member last heard another member as its leader.</summary>
     public long HeardAt { get; private set; } = long.MinValue;
 
-    /// <summary>The voters that campaign before this one, as that leader said (<see cref="Successors"/>). Null: it has not.</summary>
+    /// <summary>
+    /// The voters that should campaign before this one if <see cref="LastLeader"/> dies (<see cref="Successors"/>), or
+    /// null if that leader has not named them yet.
+    /// </summary>
     public VoterBits? Predecessors { get; private set; }
 
     /// <summary>
-    /// S4: the leader's log no longer reaches back to this one; a snapshot at this index or above is needed. 0: none.
+    /// The index that a snapshot must reach, if the leader no longer has the entries that this log lacks (rule S4). It
+    /// is 0 if no snapshot is needed.
     /// </summary>
     public long NeededSnapshot { get; private set; }
 
     public long NextDeadline => Math.Min(Math.Min(timer.Deadline, reads.NextDeadline), LeaderLostAt);
 
-    private long LeaderLostAt => state.Leader.IsNone ? long.MaxValue : HeardAt + state.ElectionTimeout + 1;
-
     public HeldLease ReadLease => lease.Held(verified);
 
-    /// <summary>A new term: nothing is verified against its leader yet.</summary>
-    public void ForgetVerified()
-    {
-        verified = leaderFlushed = 0;
-        counter.Forget();
-        lease.Forget();
-    }
+    private long LeaderLostAt => state.Leader.IsNone ? long.MaxValue : HeardAt + state.ElectionTimeout + 1;
 
-    /// <summary>The leader is alive.</summary>
-    public void HearLeader()
-    {
-        Predecessors = LastLeader == state.Leader ? Predecessors : null;
-        (LastLeader, HeardAt, state.LeaderHeardAt) = (state.Leader, state.Now, state.Now);
-        timer.HearLeader();
-    }
-
-    /// <summary>E2. A connection that has ended is no silence, so earlier false alarms say nothing about it.</summary>
-    public void SuspectLeader(bool isDisconnected)
-    {
-        timer.Shorten(isDisconnected ? state.Now : HeardAt + state.Suspicions.LeastSilence);
-        state.Suspicions.Raise(isDisconnected ? MemberId.None : state.Leader, HeardAt);
-    }
-
-    /// <summary>The leader has stepped down, or has been silent for the election timeout.</summary>
-    public void LoseLeader()
-    {
-        SetLeader(MemberId.None);
-        if (timer.IsSticky)
-        {
-            timer.Shorten(state.Now);
-        }
-    }
-
-    /// <summary>Reads that wait for the response of another leader are refused, and their caller asks again.</summary>
-    public void SetLeader(MemberId leader)
-    {
-        if (leader != state.Leader)
-        {
-            state.Leader = leader;
-            reads.Refuse(long.MaxValue, state.Output.Reads);
-        }
-    }
-
-    public void Wake()
-    {
-        reads.Refuse(state.Now, state.Output.Reads);
-        if (state.Now >= LeaderLostAt)
-        {
-            LoseLeader();
-        }
-    }
-
-    public void OnAppend(Message m)
+    /// <summary>Takes entries from the leader, and answers once they are flushed.</summary>
+    public void OnAppend(AppendRequest request)
     {
         HearLeader();
-        leaderFlushed = Math.Max(leaderFlushed, m.RejectHint);
-        long previous = m.Index;
-        IReadOnlyList<Entry> entries = m.Entries;
-        long last = previous + entries.Count;
-        if (!Precedes(m, out int skip))
+        leaderFlushed = Math.Max(leaderFlushed, request.LeaderFlushed);
+        if (!HasPreviousEntry(request, out int skip))
         {
-            RefuseAppend(m);
+            RefuseAppend(request);
             return;
         }
 
-        skip = SkipHeld(entries, skip);
-        if (skip < entries.Count)
+        skip = SkipHeld(request.Entries, skip);
+        if (skip < request.Entries.Count)
         {
-            Append(entries, skip);
+            Append(request.Entries, skip);
         }
 
+        long last = request.PreviousIndex + request.Entries.Count;
         verified = Math.Max(verified, last);
         NeededSnapshot = 0;
-        state.CommitTo(Math.Min(m.Commit, verified));
-
+        state.CommitTo(Math.Min(request.Commit, verified));
         lease.OnReceived(verified);
-
-        // The match covers entries that may not be flushed yet: the response waits (L8).
-        SendMatch(m.From, m.Round);
-        if (m.Context != 0)
+        SendMatchAfterFlush(request.From, request.Round);
+        if (request.CounterBits != 0)
         {
-            MatchReport.SendToAll(state, m.Context, verified);
+            MatchReport.SendToAll(state, request.CounterBits, verified);
             counter.Allow(last);
         }
     }
 
-    /// <summary>A voter's match with the leader of this term (E9).</summary>
-    public void OnReport(Message m)
+    /// <summary>Learns the leader's commit index, and confirms the heartbeat's round if it starts one.</summary>
+    public void OnHeartbeat(Heartbeat heartbeat)
     {
-        if (m.From == state.Leader)
+        if (heartbeat.PromiseDuration > 0)
         {
-            leaderFlushed = Math.Max(leaderFlushed, m.Index);
+            state.Promise(heartbeat.PromiseDuration);
         }
 
-        counter.OnReport(m.From, m.Index);
+        HearLeader();
+        if (heartbeat.Plan is { } plan)
+        {
+            Adopt(plan);
+        }
+
+        MissingMembers.Read(state, heartbeat);
+        leaderFlushed = Math.Max(leaderFlushed, heartbeat.LeaderFlushed);
+
+        // A restart forgets what was verified. The leader remembers it, so an idle log can still be committed.
+        if (heartbeat.Match > verified && state.Log.Holds(heartbeat.Match, heartbeat.MatchTerm))
+        {
+            verified = heartbeat.Match;
+        }
+
+        state.CommitTo(Math.Min(heartbeat.Commit, verified));
+        if (heartbeat.Round > 0)
+        {
+            ConfirmRound(heartbeat);
+            lease.Renew(verified);
+        }
     }
 
+    /// <summary>Counts another voter's flush, so that this member can commit without waiting for the leader (rule E9).</summary>
+    public void OnReport(AppendAccepted report)
+    {
+        if (report.From == state.Leader)
+        {
+            leaderFlushed = Math.Max(leaderFlushed, report.Match);
+        }
+
+        counter.OnReport(report.From, report.Match);
+    }
+
+    /// <summary>Counts a flush of this member's own log (rule E9).</summary>
     public void Flushed() => counter.Count();
 
-    public void RenewLease() => lease.Renew(verified);
-
-    public void OnLeaseResponse(Message m) => lease.OnResponse(m);
-
     /// <summary>
-    /// The leader cannot send what this log lacks. What lies at or below the base here, or was installed meanwhile, it
-    /// need not send: a response was lost.
+    /// Notes that this member needs a snapshot. If its log already reaches that far, the leader has only missed a
+    /// response, and gets another one.
     /// </summary>
-    public void OnSnapshotNeeded(Message m)
+    public void OnSnapshotNeeded(SnapshotNeeded message)
     {
         HearLeader();
-        long here = state.Log.Log.BaseIndex;
-        if (m.Index > here && !state.Log.Holds(m.Index, m.LogTerm))
+        long baseIndex = state.Log.Log.BaseIndex;
+        if (message.MinIndex > baseIndex && !state.Log.Holds(message.MinIndex, message.MinIndexTerm))
         {
-            NeededSnapshot = m.Index;
+            NeededSnapshot = message.MinIndex;
             return;
         }
 
-        verified = Math.Max(verified, Math.Max(m.Index, here));
+        verified = Math.Max(verified, Math.Max(message.MinIndex, baseIndex));
         NeededSnapshot = 0;
-        state.CommitTo(Math.Min(m.Commit, verified));
-        SendMatch(m.From, round: 0);
+        state.CommitTo(Math.Min(message.Commit, verified));
+        SendMatchAfterFlush(message.From, round: 0);
     }
 
     /// <summary>
-    /// The log stands on a snapshot at this index. All of it was committed in this term or before, so the leader of
-    /// this term holds it: this log equals that one up to there.
+    /// Tells the leader that a snapshot has replaced the log up to this index. A snapshot holds only committed entries,
+    /// and the leader has them all, so the two logs count as equal up to there.
     /// </summary>
     public void Installed(long index)
     {
@@ -184,116 +174,134 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
         if (!state.Leader.IsNone)
         {
-            SendMatch(state.Leader, round: 0);
+            SendMatchAfterFlush(state.Leader, round: 0);
         }
     }
 
-    /// <summary>This member leads: its own log is what counts.</summary>
-    public void Lead()
-    {
-        (state.Leader, LastLeader, NeededSnapshot) = (state.Self, state.Self, 0);
-        timer.HearLeader();
-    }
-
-    public void OnHeartbeat(Message m)
-    {
-        if (m.Promise > 0)
-        {
-            state.Promise(m.Promise);
-        }
-
-        HearLeader();
-        if (m.Beat is { } beat)
-        {
-            Predecessors = new VoterBits(state.Quorum.Configuration, beat.Predecessors);
-            if (beat.Silence > 0)
-            {
-                state.Suspicions.Refute(beat.Silence);
-            }
-        }
-
-        MissingMembers.Read(state, m);
-        leaderFlushed = Math.Max(leaderFlushed, m.RejectHint);
-
-        // The leader says up to where this log was once flushed and equal to its own: after a restart in the same term
-        // that is news.
-        if (m.Index > verified && state.Log.Holds(m.Index, m.LogTerm))
-        {
-            verified = m.Index;
-        }
-
-        state.CommitTo(Math.Min(m.Commit, verified));
-        if (m.Round > 0)
-        {
-            state.Send(
-                new Message
-                {
-                    Kind = MessageKind.HeartbeatResponse,
-                    From = state.Self,
-                    To = m.From,
-                    Term = state.Term,
-                    Reject = state.Inputs.LacksState,
-                    Context = state.Inputs.Hears,
-                    Round = m.Round,
-                    Promise = m.Promise,
-                    Beat = m.Beat is null ? null : new Beat(0, state.Suspicions.Timeout, QuorumRoundTrip.Of(state)),
-                }
-            );
-            lease.Renew(verified);
-        }
-    }
-
-    public void RequestRead(ulong context)
+    /// <summary>Asks the leader for a read index. It refuses at once if no leader is known, or too many requests wait.</summary>
+    public void RequestRead(ulong requestId)
     {
         if (state.Leader.IsNone || reads.IsFull)
         {
-            state.Output.Reads.Add(new ReadResponse(context, -1));
+            state.Output.Reads.Add(new ReadResponse(requestId, ReadResponse.Refused));
             return;
         }
 
-        reads.Add(context, state.Now + (ForwardedReads.Timeouts * state.ElectionTimeout));
+        reads.Add(requestId, state.Now + (ForwardedReads.Timeouts * state.ElectionTimeout));
         state.Send(
-            new Message
+            new ReadIndexRequest(state.Self, state.Leader, state.Term)
             {
-                Kind = MessageKind.ReadIndex,
-                From = state.Self,
-                To = state.Leader,
-                Term = state.Term,
-                Context = context,
                 Incarnation = state.Options.Incarnation,
+                RequestId = requestId,
             }
         );
     }
 
-    public void OnReadIndexResponse(Message m)
+    public void OnReadIndexResponse(ReadIndexResponse response)
     {
-        // A counter starts again with each process: a response meant for a former life names an index that may be too
-        // old (R1).
-        if (m.Incarnation == state.Options.Incarnation && reads.Remove(m.Context))
+        // Request ids start again with each process. A response to an earlier process may name too old an index (rule R1).
+        if (response.Incarnation == state.Options.Incarnation && reads.Remove(response.RequestId))
         {
-            state.Output.Reads.Add(new ReadResponse(m.Context, m.Reject ? -1 : m.Index));
+            state.Output.Reads.Add(new ReadResponse(response.RequestId, response.ReadIndex));
         }
     }
 
-    /// <summary>
-    /// True if this log holds the entry before the new ones. <paramref name="skip"/>: how many of them lie at or below
-    /// the base, committed long ago.
-    /// </summary>
-    private bool Precedes(Message m, out int skip)
+    public void RenewLease() => lease.Renew(verified);
+
+    public void OnLeaseGrant(ReadLeaseGrant grant) => lease.OnGrant(grant);
+
+    public void OnLeaseRecall(ReadLeaseRecall recall) => lease.OnRecall(recall);
+
+    /// <summary>Forgets all that was true of the last term's leader. The next leader may have a different log.</summary>
+    public void ForgetVerified()
     {
-        long below = state.Log.Log.BaseIndex - m.Index;
-        skip = below <= 0 ? 0 : (int)Math.Min(below, m.Entries.Count);
-        if (skip > 0 && skip == below && m.Entries[skip - 1].Term != state.Log.TermAt(state.Log.Log.BaseIndex))
+        verified = 0;
+        leaderFlushed = 0;
+        counter.Forget();
+        lease.Forget();
+    }
+
+    /// <summary>Notes a sign of life from the leader, which postpones the next election.</summary>
+    public void HearLeader()
+    {
+        if (LastLeader != state.Leader)
         {
-            throw LostWrites.From(state.Log.Log.BaseIndex, state.Commit);
+            Predecessors = null;
         }
 
-        return below > 0 || state.Log.Holds(m.Index, m.LogTerm);
+        LastLeader = state.Leader;
+        HeardAt = state.Now;
+        state.LeaderHeardAt = state.Now;
+        timer.HearLeader();
+    }
+
+    /// <summary>Brings the next election forward, because the failure detector suspects the leader (rule E2).</summary>
+    /// <param name="isDisconnected">True if the leader's connection has ended, and the member acts at once. If the leader
+    /// is only silent, the member first waits longer than its recent false alarms have lasted.</param>
+    public void SuspectLeader(bool isDisconnected)
+    {
+        timer.Shorten(isDisconnected ? state.Now : HeardAt + state.Suspicions.MinSilence);
+        state.Suspicions.Raise(isDisconnected ? MemberId.None : state.Leader, HeardAt);
+    }
+
+    /// <summary>Gives the leader up, because it has stepped down or has been silent for the election timeout.</summary>
+    public void LoseLeader()
+    {
+        SetLeader(MemberId.None);
+        if (timer.IsSticky)
+        {
+            timer.Shorten(state.Now);
+        }
+    }
+
+    /// <summary>Changes the known leader. Reads that wait for the former one are refused, so that they ask the new one.</summary>
+    public void SetLeader(MemberId leader)
+    {
+        if (leader != state.Leader)
+        {
+            state.Leader = leader;
+            reads.Refuse(long.MaxValue, state.Output.Reads);
+        }
+    }
+
+    /// <summary>Notes that this member has become the leader itself.</summary>
+    public void Lead()
+    {
+        state.Leader = state.Self;
+        LastLeader = state.Self;
+        NeededSnapshot = 0;
+        timer.HearLeader();
+    }
+
+    /// <summary>Handles the deadlines that have passed: those of read requests, and that of the leader's silence.</summary>
+    public void Wake()
+    {
+        reads.Refuse(state.Now, state.Output.Reads);
+        if (state.Now >= LeaderLostAt)
+        {
+            LoseLeader();
+        }
+    }
+
+    /// <summary>Returns whether this log has the entry before those of the request, or a snapshot that covers it.</summary>
+    /// <param name="request">The leader's request.</param>
+    /// <param name="skip">The number of the request's entries that a snapshot or a checkpoint has already replaced here.</param>
+    private bool HasPreviousEntry(AppendRequest request, out int skip)
+    {
+        long baseIndex = state.Log.Log.BaseIndex;
+        long belowBase = baseIndex - request.PreviousIndex;
+        skip = (int)Math.Clamp(belowBase, 0, request.Entries.Count);
+        if (skip > 0 && skip == belowBase && request.Entries[skip - 1].Term != state.Log.TermAt(baseIndex))
+        {
+            throw LostWrites.From(baseIndex, state.Commit);
+        }
+
+        return belowBase > 0 || state.Log.Holds(request.PreviousIndex, request.PreviousTerm);
     }
 
     /// <summary>
-    /// Entries that are here already are neither written nor do they cut anything (L7): the append may be an old one,
-    /// overtaken by later ones.
+    /// Returns the position of the first entry that this log does not have yet. Entries that it has must not be written
+    /// again: the request may be a late one, and writing would cut off newer entries that we have acknowledged (rule L7).
     /// </summary>
     private int SkipHeld(IReadOnlyList<Entry> entries, int skip)
     {
@@ -305,6 +313,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         return skip;
     }
 
+    /// <summary>Writes the entries from a position on, and cuts off whatever the log had at their indexes or after them.</summary>
     private void Append(IReadOnlyList<Entry> entries, int skip)
     {
         long first = entries[skip].Index;
@@ -321,6 +330,8 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         }
 
         state.Log.Log.Append(rest);
+
+        // A configuration is in force as soon as it is in the log, committed or not (rule E4).
         foreach (ref readonly Entry entry in rest)
         {
             if (entry.Kind == EntryKind.Configuration)
@@ -332,41 +343,47 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         state.ClusterTime.Appended(rest[^1].ClusterTime);
     }
 
-    private void SendMatch(MemberId to, long round) =>
-        state.SendAfterFlush(
-            new Message
-            {
-                Kind = MessageKind.AppendResponse,
-                From = state.Self,
-                To = to,
-                Term = state.Term,
-                Index = verified,
-                Round = round,
-            }
-        );
+    private void SendMatchAfterFlush(MemberId to, long round) =>
+        state.SendAfterFlush(new AppendAccepted(state.Self, to, state.Term) { Match = verified, Round = round });
 
-    /// <summary>
-    /// Fast back-up (thesis 5.3): names the last place where the logs can agree, given the term the leader has at the
-    /// refused place.
-    /// </summary>
-    private void RefuseAppend(Message m)
+    /// <summary>Refuses a request, and names the last index at which the two logs can still be equal.</summary>
+    private void RefuseAppend(AppendRequest request)
     {
-        long hint = state.Log.LastWithTermAtMost(Math.Min(m.Index, state.Log.LastIndex), m.LogTerm);
+        long from = Math.Min(request.PreviousIndex, state.Log.LastIndex);
+        long hint = state.Log.LastWithTermAtMost(from, request.PreviousTerm);
         state.Send(
-            new Message
+            new AppendRefused(state.Self, request.From, state.Term)
             {
-                Kind = MessageKind.AppendResponse,
-                From = state.Self,
-                To = m.From,
-                Term = state.Term,
-                Index = m.Index,
-                Reject = true,
-                RejectHint = hint,
-                LogTerm = state.Log.TermAt(hint),
-                Round = m.Round,
+                PreviousIndex = request.PreviousIndex,
+                HintIndex = hint,
+                HintTerm = state.Log.TermAt(hint),
+                Round = request.Round,
             }
         );
     }
+
+    private void Adopt(FailoverPlan plan)
+    {
+        Predecessors = new VoterBits(state.Quorum.Configuration, plan.Predecessors);
+        if (plan.FalseSilence > 0)
+        {
+            state.Suspicions.Refute(plan.FalseSilence);
+        }
+    }
+
+    private void ConfirmRound(Heartbeat heartbeat) =>
+        state.Send(
+            new HeartbeatResponse(state.Self, heartbeat.From, state.Term)
+            {
+                Round = heartbeat.Round,
+                LacksState = state.Inputs.LacksState,
+                ConnectedBits = state.Inputs.Hears,
+                PromiseDuration = heartbeat.PromiseDuration,
+                Report = heartbeat.Plan is null
+                    ? null
+                    : new FailoverReport(state.Suspicions.Timeout, QuorumRoundTrip.Of(state)),
+            }
+        );
 
     private static ReadOnlySpan<Entry> AsSpan(IReadOnlyList<Entry> entries) =>
         entries switch

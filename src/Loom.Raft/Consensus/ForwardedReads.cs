@@ -14,21 +14,21 @@ internal sealed class ForwardedReads
 
     private const int Limit = 4096;
 
-    private readonly List<(ulong Context, long Deadline)> waiting = [];
+    private readonly List<(ulong RequestId, long Deadline)> waiting = [];
 
     public bool IsFull => waiting.Count >= Limit;
 
     public long NextDeadline => waiting.Count == 0 ? long.MaxValue : waiting[0].Deadline;
 
-    public void Add(ulong context, long deadline) => waiting.Add((context, deadline));
+    public void Add(ulong requestId, long deadline) => waiting.Add((requestId, deadline));
 
     /// <summary>False if it is not awaited (any more).</summary>
-    public bool Remove(ulong context)
+    public bool Remove(ulong requestId)
     {
         // Responses come in the order of the requests, so the first is nearly always the one.
         for (int i = 0; i < waiting.Count; i++)
         {
-            if (waiting[i].Context == context)
+            if (waiting[i].RequestId == requestId)
             {
                 waiting.RemoveAt(i);
                 return true;
@@ -44,7 +44,7 @@ internal sealed class ForwardedReads
         int due = 0;
         while (due < waiting.Count && waiting[due].Deadline <= now)
         {
-            into.Add(new ReadResponse(waiting[due].Context, -1));
+            into.Add(new ReadResponse(waiting[due].RequestId, ReadResponse.Refused));
             due++;
         }
 

@@ -5,10 +5,24 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Leads a term: sends what the others lack, counts their responses, and commits. What a leader decides on the way has a
-/// class of its own: <see cref="LeaderProposals"/>, <see cref="LeaderReads"/>, <see cref="ConfigurationChanges"/>,
-/// <see cref="LeadershipTransfer"/>, <see cref="QuorumContact"/>, <see cref="LeaderLeases"/>.
+/// What a member does while it leads: it appends proposals to its log, sends them to the other members, and decides when
+/// they are committed.
 /// </summary>
+/// <remarks>
+/// <para>A write may be acknowledged only when no crash and no later election can take it away. An entry is safe in that
+/// sense, or <i>committed</i>, once a quorum of the voters has flushed it: the next leader needs the vote of one of
+/// them, and gets that vote only if it has the entry too. <see cref="AdvanceCommit"/> has the exact rule. To follow a
+/// write, read <see cref="Propose"/>, <see cref="OnAppendAccepted"/> and then that method.</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>A leader only adds to its log. It never changes or cuts an entry.</item>
+/// <item>Its own copy of an entry counts only once it is flushed, like any other. It sends the entry before that, so
+/// all disks write at the same time (rule L8).</item>
+/// <item>A leader that hears no quorum steps down, because the others may have replaced it (rule E2).</item>
+/// </list>
+/// <para>This class only coordinates. <see cref="Replicator"/> tracks what each member has and sends the rest,
+/// <see cref="LeaderReads"/> answers reads, and the other fields each own one further task.</para>
+/// </remarks>
 internal sealed class Leader
 {
     private readonly CoreState state;
@@ -27,13 +41,15 @@ internal sealed class Leader
     private readonly MissingMembers missing;
     private readonly Successors successors;
     private long nextHeartbeat;
+
+    /// <summary>The commit index at the start of this step. If it has moved by the end, the members are told.</summary>
     private long committedBefore;
 
     /// <summary>
-    /// A member was found where the logs agree: it may lack the news of a commit that was announced while it was
-    /// probed.
+    /// True if this step has found where a member's log agrees with ours. That member got no commit notices during the
+    /// search, so it needs one now even if the commit index has not moved.
     /// </summary>
-    private bool noticeDue;
+    private bool isNoticeDue;
 
     public Leader(CoreState state)
     {
@@ -54,42 +70,53 @@ internal sealed class Leader
         successors = new Successors(state);
     }
 
+    /// <inheritdoc cref="RaftCore.Transferring"/>
     public bool Transferring => transfer.IsActive;
 
     /// <inheritdoc cref="RaftCore.IsConfirmed"/>
     public bool IsConfirmed => state.Commit >= log.FirstOfTerm;
 
+    /// <summary>The time at which <see cref="Wake"/> must be called at the latest.</summary>
     public long NextDeadline =>
         Math.Min(
             Math.Min(nextHeartbeat, Math.Min(reads.NextDeadline, leases.NextDeadline)),
             Math.Min(transfer.Deadline, contact.Deadline)
         );
 
-    /// <summary>The leader's own lease. It sees each commit first, apart from those of counters (E9).</summary>
+    /// <summary>
+    /// The leader's own read lease. Its reads must see its commit index, and also each entry that a far member may
+    /// have committed sooner by its own count (rule E9).
+    /// </summary>
     public HeldLease ReadLease => new(leases.UsableUntil, Math.Max(state.Commit, counters.Countable), IsInLog: true);
 
+    /// <inheritdoc cref="RaftCore.GrantedLeases"/>
     public IReadOnlyList<GrantedLease> GrantedLeases => leases.Granted;
 
+    /// <inheritdoc cref="RaftCore.QuorumIndex"/>
     public long QuorumIndex => Math.Min(replicator.MatchReached(), state.Log.LastIndex);
 
-    /// <summary>Members want read leases, and the order of a failed transfer forbids them for the rest of this term (G5).</summary>
+    /// <summary>
+    /// True if members want read leases, and this leader may grant none in this term. That follows a failed transfer of
+    /// leadership, whose <see cref="TimeoutNow"/> could still arrive and start an election at any moment (rule G5).
+    /// </summary>
     public bool NeedsNewTerm =>
         leases is { AreOn: true, AreSuspended: true } && !transfer.IsActive && promises.AreWanted;
 
-    /// <summary>As of the last heartbeat.</summary>
+    /// <summary>Who would take over if this leader died, and how soon. It is renewed at each heartbeat.</summary>
     public FailoverEstimate? NextFailover { get; private set; }
 
+    /// <summary>What the leader knows of each member, itself included, by position in the configuration.</summary>
     public ReadOnlySpan<Progress> Members => replicator.Members;
 
     /// <inheritdoc cref="Replicator.Pins"/>
     public IEnumerable<long> Pins => replicator.Pins;
 
     /// <summary>
-    /// The term begins with an entry of its own: only by it can the entries of former terms be known to be committed
-    /// (E5, figure 8).
+    /// Starts to lead, and appends an empty entry. The leader cannot know which entries of earlier terms are committed
+    /// until an entry of its own term is (<see cref="AdvanceCommit"/>), and it must not wait for a client to send one.
     /// </summary>
-    /// <param name="votes">The responses that have elected this member.</param>
-    public void Begin(IReadOnlyList<Message> votes)
+    /// <param name="votes">The votes that have elected this member. They say where the voters' logs end.</param>
+    public void Begin(IReadOnlyList<VoteResponse> votes)
     {
         log.Begin();
         contact.Begin();
@@ -107,14 +134,10 @@ internal sealed class Leader
         AppendNoOp(state.Options.LeaderNote);
     }
 
-    /// <summary>An entry that changes nothing.</summary>
-    public void AppendNoOp(ReadOnlyMemory<byte> note = default)
-    {
-        log.Append(EntryKind.NoOp, note);
-        Replicate();
-    }
-
-    /// <summary>Steps down: reads are refused; proposals keep waiting for what becomes of their entries (P3).</summary>
+    /// <summary>
+    /// Stops leading, and refuses the waiting reads. It fails no write, because the next leader may still commit an
+    /// entry that this one has appended (rule P3).
+    /// </summary>
     public void End()
     {
         reads.RefuseAll();
@@ -122,16 +145,217 @@ internal sealed class Leader
         budget.Clear();
     }
 
+    /// <summary>Appends proposals to the log and sends them out. <see cref="Output.Proposals"/> gets the index or the refusal of each.</summary>
+    /// <param name="items">The proposals.</param>
+    /// <param name="senders">The other members that wait for some of them. A far one may count the commit itself (rule E9).</param>
+    public void Propose(IReadOnlyList<ProposalItem> items, IReadOnlyList<MemberId> senders)
+    {
+        if (!proposals.Append(items))
+        {
+            return;
+        }
+
+        for (int i = 0; i < senders.Count; i++)
+        {
+            if (replicator.Find(senders[i]) is { } sender)
+            {
+                counters.Proposed(sender, replicator.Members);
+            }
+        }
+
+        Replicate();
+    }
+
+    /// <summary>Appends an entry that changes no state.</summary>
+    public void AppendNoOp(ReadOnlyMemory<byte> note = default)
+    {
+        log.Append(EntryKind.NoOp, note);
+        Replicate();
+    }
+
+    /// <inheritdoc cref="ConfigurationChanges.TryBegin"/>
+    public bool ProposeConfiguration(Configuration wanted)
+    {
+        if (!changes.TryBegin(wanted))
+        {
+            return false;
+        }
+
+        Replicate();
+        return true;
+    }
+
+    /// <summary>Notes how far a member has flushed the log, commits what a quorum now has, and sends the member more.</summary>
+    public void OnAppendAccepted(AppendAccepted accepted)
+    {
+        if (replicator.Find(accepted.From) is not { } member)
+        {
+            return;
+        }
+
+        NoteResponse(member, accepted.Round);
+
+        // No follower of this term can have more than the leader, so nothing may be built on such a claim.
+        if (accepted.Match > state.Log.LastIndex)
+        {
+            return;
+        }
+
+        bool wasProbing = !member.Replicating;
+        if (member.Accepted(accepted.Match, state.Log.Log.BaseIndex, accepted.Round))
+        {
+            AdvanceCommit();
+        }
+
+        member.CatchesUp &= member.Match < state.Commit;
+        isNoticeDue = wasProbing && member.Replicating;
+        replicator.SendAppends(member);
+        transfer.OrderCampaign();
+    }
+
+    /// <summary>Goes back to where the member's log may agree with this one, and tries again from there.</summary>
+    public void OnAppendRefused(AppendRefused refused)
+    {
+        if (replicator.Find(refused.From) is not { } member)
+        {
+            return;
+        }
+
+        NoteResponse(member, refused.Round);
+
+        // If the hint lies before the first entry that this log still has, the member will need a snapshot.
+        long retry =
+            refused.HintIndex < state.Log.Log.BaseIndex
+                ? refused.HintIndex
+                : state.Log.LastWithTermAtMost(refused.HintIndex, refused.HintTerm);
+        if (member.Refused(refused.PreviousIndex, retry, refused.Round))
+        {
+            replicator.SendAppends(member);
+            replicator.AskSnapshot(member);
+        }
+    }
+
+    /// <summary>Counts a member's confirmation of a round, and sends it again whatever may have been lost.</summary>
+    public void OnHeartbeatResponse(HeartbeatResponse response)
+    {
+        if (replicator.Find(response.From) is not { } member)
+        {
+            return;
+        }
+
+        member.Heard(state.Now);
+        member.LacksState = response.LacksState;
+
+        // The bits mean other members if the sender does not have this configuration yet.
+        member.Hears = member.Match >= state.Configurations.Index ? response.ConnectedBits : 0;
+        member.Report = response.Report ?? member.Report;
+        if (response.PromiseDuration > 0)
+        {
+            promises.OnPromise(response);
+        }
+
+        long roundTrip = rounds.Age(response.Round, state.Now);
+        if (member.AckRound(response.Round))
+        {
+            if (roundTrip >= 0)
+            {
+                member.ObserveRoundTrip(roundTrip);
+            }
+
+            ConfirmRounds();
+        }
+
+        ResumeSending(member);
+    }
+
+    /// <summary>Takes a request for a read index, from this member or another (<see cref="LeaderReads"/>).</summary>
+    public void RequestRead(MemberId from, ulong incarnation, ulong requestId)
+    {
+        // During a transfer, the successor may lead and acknowledge writes before this member hears of it (rule E6).
+        if (transfer.IsActive)
+        {
+            reads.Respond(from, incarnation, requestId, ReadResponse.Refused);
+            return;
+        }
+
+        // A sole voter gets no responses, so it confirms its rounds itself: first the open one, then the request's.
+        if (replicator.IsSoleVoter)
+        {
+            ConfirmRounds();
+        }
+
+        reads.Request(from, incarnation, requestId);
+        if (replicator.IsSoleVoter)
+        {
+            ConfirmRounds();
+        }
+    }
+
+    public void OnLeaseRequest(ReadLeaseRequest request)
+    {
+        leases.OnReceived(request, request.Received);
+        if (replicator.Find(request.From) is { } member)
+        {
+            leases.OnRequest(request, member);
+        }
+
+        OnLeasesChanged();
+    }
+
+    public void OnLeaseReceipt(ReadLeaseReceipt receipt)
+    {
+        leases.OnReceived(receipt, receipt.Received);
+        OnLeasesChanged();
+    }
+
+    public void OnLeaseRelease(ReadLeaseRelease release)
+    {
+        leases.OnRelease(release);
+        OnLeasesChanged();
+    }
+
+    /// <inheritdoc cref="LeaderLeases.LimitOf"/>
+    public long CommitLimitOf(GrantedLease lease) => leases.LimitOf(lease);
+
+    /// <summary>Notes a sign of life from a peer.</summary>
+    public void Heard(MemberId peer) => replicator.Find(peer)?.Heard(state.Now);
+
+    /// <summary>Counts a flush of the leader's own log, which may complete a quorum.</summary>
+    public void Flushed() => AdvanceCommit();
+
+    /// <summary>Notes that this member has applied up to an index, which makes room for more proposals (rule P5).</summary>
+    public void Applied(long index) => budget.Applied(index);
+
+    /// <summary>Stops counting on a member that the failure detector suspects, until that member is heard again.</summary>
+    public void Suspect(PeerSuspected suspected)
+    {
+        if (suspected.Peer == state.Self || replicator.Find(suspected.Peer) is not { } member)
+        {
+            return;
+        }
+
+        contact.Suspect(member);
+        if (suspected.IsDisconnected)
+        {
+            member.ProbeAgain();
+        }
+    }
+
+    /// <inheritdoc cref="LeadershipTransfer.Begin"/>
+    public void BeginTransfer(MemberId target) => transfer.Begin(target);
+
+    /// <summary>Runs before each event that the core handles as the leader.</summary>
     public void BeginStep()
     {
         committedBefore = state.Commit;
-        noticeDue = false;
+        isNoticeDue = false;
         if (replicator.IsSoleVoter)
         {
             contact.ConfirmAlone();
         }
     }
 
+    /// <summary>Runs after each event, and tells the members of a new commit index at once. Their callers wait for it.</summary>
     public void EndStep()
     {
         if (changes.TryLeaveJoint())
@@ -142,17 +366,18 @@ internal sealed class Leader
         state.Missing = missing.Find(replicator.Members);
         if (state.Commit >= state.Configurations.Index && committedBefore < state.Configurations.Index)
         {
-            // Members that have lost their vote may have it now.
+            // The members that lose their vote by this configuration were not sent it until it was committed (rule E4).
             replicator.SendAppends();
         }
 
-        if (state.Commit > committedBefore || noticeDue)
+        if (state.Commit > committedBefore || isNoticeDue)
         {
             replicator.SendCommitNotices();
         }
     }
 
-    /// <summary>False: this leader must step down. It has lost its quorum (E2), or a successor has better links (E8).</summary>
+    /// <summary>Handles the deadlines that have passed, and sends the periodic heartbeat if it is due.</summary>
+    /// <returns>False if this member must step down: it hears no quorum (rule E2), or a successor has better links (rule E8).</returns>
     public bool Wake()
     {
         if (contact.IsLost())
@@ -174,251 +399,119 @@ internal sealed class Leader
             }
 
             contact.Sample(nextHeartbeat);
-            if (HasWorseLinks())
+            if (TryResignForBetterLinks())
             {
                 return false;
             }
 
-            leases.Check(replicator);
-            nextHeartbeat = state.Now + state.Options.HeartbeatNanoseconds;
-            missing.Sample();
-            state.Missing = missing.Find(replicator.Members);
-            successors.Rank(replicator);
-            promises.Measure(replicator.Members, leases);
-            NextFailover = successors.Estimate(leases.AreOn && promises.AreWanted ? promises.Duration : 0);
-            replicator.StartRound(successors);
-            replicator.CheckStalled();
-            ConfirmRounds();
+            SendPeriodicHeartbeat();
         }
 
         reads.SendRoundIfDue();
         return true;
     }
 
-    /// <inheritdoc cref="LeaderLeases.LimitOf"/>
-    public long CommitLimitOf(GrantedLease lease) => leases.LimitOf(lease);
-
-    public void Heard(MemberId peer) => replicator.Find(peer)?.Heard(state.Now);
-
-    public void Flushed() => AdvanceCommit();
-
-    public void Applied(long index) => budget.Applied(index);
-
-    public void OnAppendResponse(Message m)
+    /// <summary>Raises the commit index as far as it is safe. All earlier entries commit together with the one at that index.</summary>
+    /// <remarks>
+    /// <para>An entry commits when all of these hold (rule E5):</para>
+    /// <list type="number">
+    /// <item>A quorum has flushed it. That is a majority of the voters, and in two datacenters if the cluster asks for it.</item>
+    /// <item>It is of this leader's term. An entry of an earlier term can be on a majority and still be overwritten,
+    /// because a member whose last entry has a term between the two could win an election (figure 8 of the Raft paper).
+    /// Once an entry of this term is on a majority, no such member can win.</item>
+    /// <item>Each holder of a read lease has received it, if it may change what that holder reads (rules G3 and G9).
+    /// Read leases are off by default.</item>
+    /// </list>
+    /// </remarks>
+    private void AdvanceCommit()
     {
-        if (replicator.Find(m.From) is not { } member)
+        long index = Math.Min(QuorumIndex, leases.CommitLimit);
+        if (index <= state.Commit)
         {
             return;
         }
 
-        member.Heard(state.Now);
-        if (member.AckRound(m.Round))
+        bool isOfThisTerm = index >= log.FirstOfTerm;
+        if (isOfThisTerm && state.CommitTo(index))
         {
-            ConfirmRounds();
-        }
-
-        if (m.Reject)
-        {
-            // A hint below the base: the logs agree nowhere in what is left of this one.
-            long retry =
-                m.RejectHint < state.Log.Log.BaseIndex
-                    ? m.RejectHint
-                    : state.Log.LastWithTermAtMost(m.RejectHint, m.LogTerm);
-            if (member.Refused(m.Index, retry, m.Round))
-            {
-                replicator.SendAppends(member);
-                replicator.AskSnapshot(member);
-            }
-
-            return;
-        }
-
-        // A match beyond the log's end cannot come from a follower of this term; nothing is built on it.
-        if (m.Index <= state.Log.LastIndex)
-        {
-            bool found = !member.Replicating;
-            if (member.Accepted(m.Index, state.Log.Log.BaseIndex, m.Round))
-            {
-                AdvanceCommit();
-            }
-
-            member.CatchesUp &= member.Match < state.Commit;
-            noticeDue = found && member.Replicating;
-            replicator.SendAppends(member);
-            transfer.OrderCampaign();
+            budget.Committed(index);
+            reads.Serve();
         }
     }
 
-    public void OnHeartbeatResponse(Message m)
-    {
-        if (replicator.Find(m.From) is not { } member)
-        {
-            return;
-        }
-
-        member.Heard(state.Now);
-        member.LacksState = m.Reject;
-        member.Hears = member.Match >= state.Configurations.Index ? m.Context : 0;
-        member.Report = m.Beat ?? member.Report;
-        if (m.Promise > 0)
-        {
-            promises.OnPromise(m);
-        }
-
-        long roundTrip = rounds.Age(m.Round, state.Now);
-        if (member.AckRound(m.Round))
-        {
-            if (roundTrip >= 0)
-            {
-                member.ObserveRoundTrip(roundTrip);
-            }
-
-            ConfirmRounds();
-        }
-
-        if (!member.Replicating)
-        {
-            member.ProbePaused = false;
-            if (member.Next > state.Log.LastIndex)
-            {
-                replicator.SendEmptyAppend(member);
-            }
-            else
-            {
-                replicator.SendAppends(member);
-            }
-
-            replicator.AskSnapshot(member);
-        }
-        else
-        {
-            // The last read may have ended before a damaged entry, which has a copy by now (L11).
-            replicator.SendAppends(member);
-        }
-    }
-
-    /// <summary>A request for a read lease, a receipt or a release. A holder may have left the configuration (G5).</summary>
-    public void OnHolderMessage(Message m)
-    {
-        leases.OnReceipt(m);
-        if (m.Kind == MessageKind.ReadLease && replicator.Find(m.From) is { } member)
-        {
-            leases.OnRequest(m, member);
-        }
-
-        OnLeasesChanged();
-    }
-
-    public void Suspect(PeerSuspected suspected)
-    {
-        if (suspected.Peer == state.Self || replicator.Find(suspected.Peer) is not { } member)
-        {
-            return;
-        }
-
-        contact.Suspect(member);
-        if (suspected.IsDisconnected)
-        {
-            member.ProbeAgain();
-        }
-    }
-
-    public void Propose(IReadOnlyList<ProposalItem> items, IReadOnlyList<MemberId> senders)
-    {
-        if (!proposals.Append(items))
-        {
-            return;
-        }
-
-        for (int i = 0; i < senders.Count; i++)
-        {
-            if (replicator.Find(senders[i]) is { } sender)
-            {
-                counters.Proposed(sender, replicator.Members);
-            }
-        }
-
-        Replicate();
-    }
-
-    /// <inheritdoc cref="ConfigurationChanges.TryBegin"/>
-    public bool ProposeConfiguration(Configuration wanted)
-    {
-        if (!changes.TryBegin(wanted))
-        {
-            return false;
-        }
-
-        Replicate();
-        return true;
-    }
-
-    public void BeginTransfer(MemberId target) => transfer.Begin(target);
-
-    public void RequestRead(MemberId from, ulong incarnation, ulong context)
-    {
-        // From the order to campaign on, another leader may exist before this one hears of it (E6).
-        if (transfer.IsActive)
-        {
-            reads.Respond(from, incarnation, context, -1);
-            return;
-        }
-
-        if (replicator.IsSoleVoter)
-        {
-            ConfirmRounds();
-        }
-
-        reads.Request(from, incarnation, context);
-        if (replicator.IsSoleVoter)
-        {
-            ConfirmRounds();
-        }
-    }
-
-    /// <summary>What was just appended goes to the others; a single voter may have committed it already.</summary>
+    /// <summary>Sends new entries to the other members, and commits them if the leader's own flush is enough.</summary>
     private void Replicate()
     {
         replicator.SendAppends();
         AdvanceCommit();
     }
 
-    /// <summary>A transfer over such links would stop all writes until its deadline. So this leader just steps down.</summary>
-    private bool HasWorseLinks() => contact.IsUnsteady && successors.HaveBetterLinks && contact.TryResign();
+    private void SendPeriodicHeartbeat()
+    {
+        leases.Check(replicator);
+        nextHeartbeat = state.Now + state.Options.HeartbeatNanoseconds;
+        missing.Sample();
+        state.Missing = missing.Find(replicator.Members);
+        successors.Rank(replicator);
+        promises.Measure(replicator.Members, leases);
+        NextFailover = successors.Estimate(leases.AreOn && promises.AreWanted ? promises.Duration : 0);
+        replicator.StartRound(successors);
+        replicator.CheckStalled();
+        ConfirmRounds();
+    }
 
+    private void NoteResponse(Progress member, long round)
+    {
+        member.Heard(state.Now);
+        if (member.AckRound(round))
+        {
+            ConfirmRounds();
+        }
+    }
+
+    /// <summary>Sends to a member that has just shown that it is alive, in case an earlier request or its answer was lost.</summary>
+    private void ResumeSending(Progress member)
+    {
+        if (member.Replicating)
+        {
+            // Sending may have stopped before a damaged entry of our log, which has been repaired since (rule L11).
+            replicator.SendAppends(member);
+            return;
+        }
+
+        member.ProbePaused = false;
+        if (member.Next > state.Log.LastIndex)
+        {
+            replicator.SendEmptyAppend(member);
+        }
+        else
+        {
+            replicator.SendAppends(member);
+        }
+
+        replicator.AskSnapshot(member);
+    }
+
+    /// <summary>
+    /// Returns whether this leader gives up, because its links keep stalling and a successor has better ones (rule E8).
+    /// It does not transfer leadership: over such links, a transfer could stop all writes until its deadline.
+    /// </summary>
+    private bool TryResignForBetterLinks() => contact.IsUnsteady && successors.HaveBetterLinks && contact.TryResign();
+
+    /// <summary>Continues what may have waited for the holder of a read lease: a commit, or a transfer of leadership.</summary>
     private void OnLeasesChanged()
     {
         AdvanceCommit();
         transfer.OrderCampaign();
     }
 
+    /// <summary>Answers the reads that waited for a round, if a quorum has now confirmed that round.</summary>
     private void ConfirmRounds()
     {
         if (contact.Confirm())
         {
             reads.Serve();
             reads.SendRoundIfDue();
-        }
-    }
-
-    /// <summary>
-    /// E5: an index is committed once a CommitQuorum holds it flushed and its entry is of this term; what lies below it
-    /// is committed by it.
-    /// Counting replicas of an older term's entry would commit what a later leader may still overwrite (figure 8).
-    /// G3: each holder of a read lease must have received it too, unless it lies outside the scope of the leases (G9).
-    /// </summary>
-    private void AdvanceCommit()
-    {
-        long index = Math.Min(replicator.MatchReached(), Math.Min(state.Log.LastIndex, leases.CommitLimit));
-        if (index <= state.Commit)
-        {
-            return;
-        }
-        bool ofThisTerm = index >= log.FirstOfTerm;
-        if (ofThisTerm && state.CommitTo(index))
-        {
-            budget.Committed(index);
-            reads.Serve();
         }
     }
 }

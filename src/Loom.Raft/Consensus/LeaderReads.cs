@@ -1,13 +1,24 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// R1 on the leader. A request gets its response once a CommitQuorum has confirmed a round <i>sent after it arrived</i> and
-/// its index has committed. That index covers the first entry of this term, and all that a counter may have
-/// acknowledged (E9). A follower that is a quorum together with the leader needs no round.
-/// A round for reads is sent at once when none is open. While one is open, new requests share the next round. That
-/// round is sent when the open one is confirmed, or one pace after the open one was sent. So a far quorum does not
-/// double the wait of the requests, and a near one is not flooded.
+/// Tells a member how far it must have applied the log before it may serve a linearizable read. That index is the read
+/// index of Raft (rule R1).
 /// </summary>
+/// <remarks>
+/// <para>The leader's commit index alone is not a safe answer. The others may have elected a new leader and acknowledged
+/// writes, while this one was cut off or paused. So the leader notes the index when a request arrives, and then proves
+/// that it still leads: it sends a round of heartbeats, and waits until a quorum has responded.</para>
+/// <para>A request is answered only when both of these hold:</para>
+/// <list type="bullet">
+/// <item>A quorum has confirmed a round that was sent <i>after</i> the request arrived. An earlier round proves
+/// nothing about the time of the request.</item>
+/// <item>The noted index is committed. It covers the first entry of this term, and with it all that earlier leaders
+/// committed. It also covers all that a far member may have acknowledged by its own count (rule E9).</item>
+/// </list>
+/// <para>Many requests share a round. If no round is open, one is sent at once. Otherwise the next round is sent when
+/// the open one is confirmed, or 2 ms after it was sent. So a far quorum does not double the wait, and a near one is
+/// not flooded.</para>
+/// </remarks>
 internal sealed class LeaderReads(
     CoreState state,
     LeaderLog log,
@@ -16,18 +27,20 @@ internal sealed class LeaderReads(
     Counters counters
 )
 {
-    private const long PaceNanoseconds = 2_000_000;
+    private const long RoundSpacingNanoseconds = 2_000_000;
 
     private readonly ReadIndexQueue queue = new();
 
+    /// <summary>When <see cref="SendRoundIfDue"/> must be called, or long.MaxValue if no request needs a new round.</summary>
     public long NextDeadline =>
-        queue.NeedsRoundAfter(rounds.Sent) ? rounds.LastSentAt + PaceNanoseconds : long.MaxValue;
+        queue.NeedsRoundAfter(rounds.Sent) ? rounds.LastSentAt + RoundSpacingNanoseconds : long.MaxValue;
 
-    public void Request(MemberId from, ulong incarnation, ulong context)
+    /// <summary>Takes a request for a read index, from this member or another. It is refused if 4,096 are waiting.</summary>
+    public void Request(MemberId from, ulong incarnation, ulong requestId)
     {
         if (queue.IsFull)
         {
-            Respond(from, incarnation, context, -1);
+            Respond(from, incarnation, requestId, ReadResponse.Refused);
             return;
         }
 
@@ -35,18 +48,69 @@ internal sealed class LeaderReads(
         long round = rounds.Sent + 1;
         if (index <= state.Commit && IsConfirmedBy(from))
         {
-            Respond(from, incarnation, context, index);
+            Respond(from, incarnation, requestId, index);
             return;
         }
 
-        queue.Add(new PendingRead(from, incarnation, context, index, round));
+        queue.Add(new PendingRead(from, incarnation, requestId, index, round));
         SendRoundIfDue();
         Serve();
     }
 
+    /// <summary>Sends the round that waiting requests need, unless another round is open and was sent just now.</summary>
+    public void SendRoundIfDue()
+    {
+        bool isDue = rounds.AllConfirmed || state.Now >= rounds.LastSentAt + RoundSpacingNanoseconds;
+        if (isDue && queue.NeedsRoundAfter(rounds.Sent))
+        {
+            replicator.StartRound(successors: null);
+        }
+    }
+
     /// <summary>
-    /// A request shows that its sender was in this term after the read had begun, as its response to a round would. If
-    /// the sender and this leader are a CommitQuorum, no later leader can have been elected before the read.
+    /// Answers each request whose round is confirmed and whose index is committed. An uncommitted index would be no
+    /// use: the next leader's log might never reach it, and the read would wait in vain.
+    /// </summary>
+    public void Serve()
+    {
+        while (queue.TryTakeConfirmed(rounds.Confirmed, state.Commit, out PendingRead request))
+        {
+            Respond(request.From, request.Incarnation, request.RequestId, request.Index);
+        }
+    }
+
+    /// <summary>Refuses all waiting requests, because this member steps down or hands over. Their senders ask again.</summary>
+    public void RefuseAll()
+    {
+        while (queue.TryTake(out PendingRead request))
+        {
+            Respond(request.From, request.Incarnation, request.RequestId, ReadResponse.Refused);
+        }
+    }
+
+    /// <summary>Sends a read index, or <see cref="ReadResponse.Refused"/>, to the member that asked.</summary>
+    public void Respond(MemberId to, ulong incarnation, ulong requestId, long index)
+    {
+        if (to == state.Self)
+        {
+            state.Output.Reads.Add(new ReadResponse(requestId, index));
+            return;
+        }
+
+        state.Send(
+            new ReadIndexResponse(state.Self, to, state.Term)
+            {
+                Incarnation = incarnation,
+                RequestId = requestId,
+                ReadIndex = index,
+            }
+        );
+    }
+
+    /// <summary>
+    /// Returns whether the request itself proves that this member still leads, which saves the round. A request shows
+    /// that its sender was in this term after the read had started. If the sender and this leader are a quorum, as two
+    /// of three voters are, no later leader can have been elected before the read.
     /// </summary>
     private bool IsConfirmedBy(MemberId sender)
     {
@@ -54,63 +118,7 @@ internal sealed class LeaderReads(
         {
             return false;
         }
+
         return replicator.IsQuorumWith(sender);
-    }
-
-    /// <summary>Sends the round that waiting requests need, unless one is open and was sent just now.</summary>
-    public void SendRoundIfDue()
-    {
-        if (
-            queue.NeedsRoundAfter(rounds.Sent)
-            && (rounds.AllConfirmed || state.Now >= rounds.LastSentAt + PaceNanoseconds)
-        )
-        {
-            replicator.StartRound(successors: null);
-        }
-    }
-
-    /// <summary>
-    /// Responds to what is confirmed and committed. The log of the next leader might never reach an index that is not
-    /// committed, and the read would wait in vain.
-    /// </summary>
-    public void Serve()
-    {
-        while (queue.TryTakeConfirmed(rounds.Confirmed, state.Commit, out PendingRead request))
-        {
-            Respond(request.From, request.Incarnation, request.Context, request.Index);
-        }
-    }
-
-    /// <summary>Leadership ends or is handed over: nothing that waits may be confirmed any more (R1).</summary>
-    public void RefuseAll()
-    {
-        while (queue.TryTake(out PendingRead request))
-        {
-            long index = -1;
-            Respond(request.From, request.Incarnation, request.Context, index);
-        }
-    }
-
-    public void Respond(MemberId from, ulong incarnation, ulong context, long index)
-    {
-        if (from == state.Self)
-        {
-            state.Output.Reads.Add(new ReadResponse(context, index));
-            return;
-        }
-
-        state.Send(
-            new Message
-            {
-                Kind = MessageKind.ReadIndexResponse,
-                From = state.Self,
-                To = from,
-                Term = state.Term,
-                Index = Math.Max(index, 0),
-                Reject = index < 0,
-                Context = context,
-                Incarnation = incarnation,
-            }
-        );
     }
 }

@@ -51,15 +51,7 @@ internal sealed class LeadershipTransfer(CoreState state, Replicator replicator,
         )
         {
             (ordered, orderedIn) = (true, state.Term);
-            state.Send(
-                new Message
-                {
-                    Kind = MessageKind.TimeoutNow,
-                    From = state.Self,
-                    To = target,
-                    Term = state.Term,
-                }
-            );
+            state.Send(new TimeoutNow(state.Self, target, state.Term));
         }
     }
 

@@ -2,7 +2,7 @@ namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// E9: a voter tells a counter how far its log is flushed and equal to that of this term's leader. The message is the
-/// AppendResponse that the leader gets.
+/// <see cref="AppendAccepted"/> that the leader gets.
 /// </summary>
 internal static class MatchReport
 {
@@ -30,14 +30,7 @@ internal static class MatchReport
     /// <summary>The report leaves after the flush (L8).</summary>
     public static void Send(CoreState state, MemberId counter, long match)
     {
-        Message report = new()
-        {
-            Kind = MessageKind.AppendResponse,
-            From = state.Self,
-            To = counter,
-            Term = state.Term,
-            Index = match,
-        };
+        AppendAccepted report = new(state.Self, counter, state.Term) { Match = match };
         state.SendAfterFlush(report);
     }
 }

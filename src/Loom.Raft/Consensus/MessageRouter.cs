@@ -1,9 +1,12 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>
-/// Takes each message to the role that it is for, after a look at its term (E3): a message of a former term is refused,
-/// and one of a later term makes this member a follower of that term first.
-/// </summary>
+/// <summary>Checks the term of each incoming message, and then passes the message to the role that handles it.</summary>
+/// <remarks>
+/// Terms are how Raft tells old news from new (rule E3). A request of an earlier term is refused, and the refusal
+/// tells its sender the current term. A message of a later term first makes this member a follower in that term. So
+/// the roles only ever see messages of the current term. Pre-votes are the exception, because they ask about a term
+/// that has not started.
+/// </remarks>
 internal sealed class MessageRouter(
     CoreState state,
     VoteHandler votes,
@@ -12,162 +15,194 @@ internal sealed class MessageRouter(
     Leader leader
 )
 {
-    public void Take(Message m)
+    private bool IsLeader => state.Role == RaftRole.Leader;
+
+    public void Route(Message message)
     {
-        if (m.To != state.Self)
+        if (message.To != state.Self)
         {
             return;
         }
 
-        state.Suspicions.Heard(m.From);
-        if (m.Term < state.Term)
+        state.Suspicions.Heard(message.From);
+        if (message.Term < state.Term)
         {
-            RefuseFormerTerm(m);
+            RefuseFormerTerm(message);
+            return;
         }
-        else if (m.Kind == MessageKind.PreVote)
-        {
-            TakePreVote(m);
-        }
-        else if (m.Kind != MessageKind.Vote || !votes.IsBound(m))
-        {
-            // A granted pre-vote speaks of a term that the candidate has not entered yet.
-            if (m.Term > state.Term && (m.Kind != MessageKind.PreVoteResponse || m.Reject))
-            {
-                roles.BecomeFollower(m.Term, MemberId.None);
-            }
 
-            TakeCurrentTerm(m);
+        if (message is PreVoteRequest preVote)
+        {
+            RoutePreVote(preVote);
+            return;
         }
+
+        if (message is VoteRequest vote && votes.IsBoundByPromise(vote))
+        {
+            return;
+        }
+
+        if (message.Term > state.Term && message is not PreVoteResponse { IsGranted: true })
+        {
+            roles.BecomeFollower(message.Term, MemberId.None);
+        }
+
+        RouteCurrentTerm(message);
     }
 
-    private void TakePreVote(Message m)
+    private void RoutePreVote(PreVoteRequest request)
     {
-        if (m.Term > state.Term && m.From == state.Leader)
+        // A leader asks for pre-votes only after it has stepped down.
+        if (request.Term > state.Term && request.From == state.Leader)
         {
             follower.LoseLeader();
         }
 
-        if (!votes.IsBound(m) && (m.Term == state.Term || !votes.IsSticky))
+        if (!votes.IsBoundByPromise(request) && (request.Term == state.Term || !votes.IsSticky))
         {
-            votes.Respond(m);
+            votes.OnPreVoteRequest(request);
         }
 
-        roles.OnRival(m);
+        roles.OnRival(request);
     }
 
-    private void TakeCurrentTerm(Message m)
+    private void RouteCurrentTerm(Message message)
     {
-        switch (m.Kind)
+        switch (message)
         {
-            case MessageKind.Append:
-                roles.Follow(m.From);
-                follower.OnAppend(m);
+            case AppendRequest append:
+                roles.Follow(append.From);
+                follower.OnAppend(append);
                 break;
-            case MessageKind.Heartbeat:
-                roles.Follow(m.From);
-                follower.OnHeartbeat(m);
+            case AppendAccepted accepted when IsLeader:
+                leader.OnAppendAccepted(accepted);
                 break;
-            case MessageKind.SnapshotNeeded:
-                roles.Follow(m.From);
-                follower.OnSnapshotNeeded(m);
+            case AppendAccepted report:
+                follower.OnReport(report);
                 break;
-            case MessageKind.AppendResponse when state.Role == RaftRole.Leader:
-                leader.OnAppendResponse(m);
+            case AppendRefused refused when IsLeader:
+                leader.OnAppendRefused(refused);
                 break;
-            case MessageKind.AppendResponse when !m.Reject:
-                follower.OnReport(m);
+            case Heartbeat heartbeat:
+                roles.Follow(heartbeat.From);
+                follower.OnHeartbeat(heartbeat);
                 break;
-            case MessageKind.HeartbeatResponse when state.Role == RaftRole.Leader:
-                leader.OnHeartbeatResponse(m);
+            case HeartbeatResponse response when IsLeader:
+                leader.OnHeartbeatResponse(response);
                 break;
-            case MessageKind.ReadIndex when state.Role == RaftRole.Leader:
-                leader.RequestRead(m.From, m.Incarnation, m.Context);
+            case SnapshotNeeded needed:
+                roles.Follow(needed.From);
+                follower.OnSnapshotNeeded(needed);
                 break;
-            case MessageKind.ReadIndex:
-                RefuseRead(m);
+            case ReadMessage read:
+                RouteRead(read);
                 break;
-            case MessageKind.ReadIndexResponse:
-                follower.OnReadIndexResponse(m);
+            default:
+                RouteElection(message);
                 break;
-            case MessageKind.ReadLease or MessageKind.Receipt when state.Role == RaftRole.Leader:
-                leader.OnHolderMessage(m);
+        }
+    }
+
+    private void RouteRead(ReadMessage message)
+    {
+        switch (message)
+        {
+            case ReadIndexRequest request when IsLeader:
+                leader.RequestRead(request.From, request.Incarnation, request.RequestId);
                 break;
-            case MessageKind.ReadLeaseResponse:
-                follower.OnLeaseResponse(m);
+            case ReadIndexRequest request:
+                RefuseRead(request);
                 break;
-            case MessageKind.Vote:
+            case ReadIndexResponse response:
+                follower.OnReadIndexResponse(response);
+                break;
+            case ReadLeaseRequest request when IsLeader:
+                leader.OnLeaseRequest(request);
+                break;
+            case ReadLeaseReceipt receipt when IsLeader:
+                leader.OnLeaseReceipt(receipt);
+                break;
+            case ReadLeaseRelease release when IsLeader:
+                leader.OnLeaseRelease(release);
+                break;
+            case ReadLeaseGrant grant:
+                follower.OnLeaseGrant(grant);
+                break;
+            case ReadLeaseRecall recall:
+                follower.OnLeaseRecall(recall);
+                break;
+            default:
+                // The message is for a leader, and this member no longer leads.
+                break;
+        }
+    }
+
+    private void RouteElection(Message message)
+    {
+        switch (message)
+        {
+            case VoteRequest request:
                 if (state.Role == RaftRole.PreCandidate && state.Leader.IsNone)
                 {
                     roles.BecomeFollower(state.Term, MemberId.None);
                 }
 
-                votes.Respond(m);
+                votes.OnVoteRequest(request);
                 break;
-            case MessageKind.PreVoteResponse
-                when state.Role == RaftRole.PreCandidate && (m.Reject || m.Term == state.Term + 1):
-                roles.OnPreVoteResponse(m);
+            case PreVoteResponse response
+                when state.Role == RaftRole.PreCandidate && (!response.IsGranted || response.Term == state.Term + 1):
+                roles.OnPreVoteResponse(response);
                 break;
-            case MessageKind.VoteResponse:
-                roles.OnVoteResponse(m);
+            case VoteResponse response:
+                roles.OnVoteResponse(response);
                 break;
-            case MessageKind.TimeoutNow
-                when state.Role != RaftRole.Leader && m.From == state.Leader && state.MayCampaign:
+            case TimeoutNow when !IsLeader && message.From == state.Leader && state.MayCampaign:
                 roles.TakeOver();
                 break;
             default:
-                // A response to a role that is over.
+                // The message is for a role that this member no longer has.
                 break;
         }
     }
 
-    /// <summary>
-    /// The sender lives in a term that is over. It learns so; a leader that is no more steps down by it (E3).
-    /// </summary>
-    private void RefuseFormerTerm(Message m)
+    /// <summary>Answers a request of an earlier term with the current term, which makes a deposed leader step down.</summary>
+    private void RefuseFormerTerm(Message message)
     {
-        switch (m.Kind)
+        switch (message)
         {
-            case MessageKind.Append or MessageKind.SnapshotNeeded:
-                Refuse(m, MessageKind.AppendResponse);
+            case AppendRequest append:
+                RefuseAppend(append.From, append.PreviousIndex);
                 break;
-            case MessageKind.Heartbeat:
-                Refuse(m, MessageKind.HeartbeatResponse);
+            case SnapshotNeeded needed:
+                RefuseAppend(needed.From, needed.MinIndex);
                 break;
-            case MessageKind.Vote or MessageKind.PreVote:
-                votes.Refuse(m);
+            case Heartbeat:
+                state.Send(
+                    new HeartbeatResponse(state.Self, message.From, state.Term) { LacksState = state.Inputs.LacksState }
+                );
                 break;
-            case MessageKind.ReadIndex:
-                RefuseRead(m);
+            case PreVoteRequest:
+                state.Send(new PreVoteResponse(state.Self, message.From, state.Term) { IsGranted = false });
                 break;
-            default:
+            case VoteRequest:
+                state.Send(new VoteResponse(state.Self, message.From, state.Term) { IsGranted = false });
+                break;
+            case ReadIndexRequest request:
+                RefuseRead(request);
                 break;
         }
     }
 
-    private void Refuse(Message m, MessageKind kind) =>
-        state.Send(
-            new Message
-            {
-                Kind = kind,
-                From = state.Self,
-                To = m.From,
-                Term = state.Term,
-                Reject = true,
-                Index = m.Index,
-            }
-        );
+    private void RefuseAppend(MemberId formerLeader, long previousIndex) =>
+        state.Send(new AppendRefused(state.Self, formerLeader, state.Term) { PreviousIndex = previousIndex });
 
-    private void RefuseRead(Message m) =>
+    private void RefuseRead(ReadIndexRequest request) =>
         state.Send(
-            new Message
+            new ReadIndexResponse(state.Self, request.From, state.Term)
             {
-                Kind = MessageKind.ReadIndexResponse,
-                From = state.Self,
-                To = m.From,
-                Term = state.Term,
-                Reject = true,
-                Context = m.Context,
-                Incarnation = m.Incarnation,
+                Incarnation = request.Incarnation,
+                RequestId = request.RequestId,
+                ReadIndex = ReadResponse.Refused,
             }
         );
 }

@@ -70,11 +70,11 @@ internal sealed class MissingMembers(CoreState state)
     }
 
     /// <summary>On a follower. Where the configuration has left its log, it keeps what it was told before.</summary>
-    public static void Read(CoreState follower, Message heartbeat)
+    public static void Read(CoreState follower, Heartbeat heartbeat)
     {
-        if (SharedAt(follower, heartbeat.Index) is { } shared)
+        if (SharedAt(follower, heartbeat.Match) is { } shared)
         {
-            follower.Missing = new VoterBits(shared, heartbeat.Context);
+            follower.Missing = new VoterBits(shared, heartbeat.MissingBits);
         }
     }
 

@@ -21,11 +21,14 @@ internal enum ProposalRefusal : byte
 /// <summary>Where a proposal went: (index, term) of its entry, or why it was refused.</summary>
 internal readonly record struct ProposalResponse(ulong Tag, ProposalRefusal Refusal, long Index, long Term);
 
-/// <summary>
-/// The read index of a request, or a refusal (<paramref name="Index"/> = -1: no leader known, or leadership was lost;
-/// ask again).
-/// </summary>
-internal readonly record struct ReadResponse(ulong Context, long Index);
+/// <summary>The answer to a request for a read index.</summary>
+/// <param name="RequestId">The id of the request.</param>
+/// <param name="Index">The index that this member must have applied before it serves the read, or <see cref="Refused"/>.</param>
+internal readonly record struct ReadResponse(ulong RequestId, long Index)
+{
+    /// <summary>There is no read index, because no leader is known, or the leader has changed or is overloaded. Ask again.</summary>
+    public const long Refused = -1;
+}
 
 /// <summary>
 /// What one Step asks its driver to do. Owned by the core, valid until its next Step. Appends and hard state already

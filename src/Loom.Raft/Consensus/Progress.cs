@@ -76,7 +76,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     public long SuspectedAt { get; set; } = long.MaxValue;
 
     /// <summary>Its newest response to a periodic heartbeat; null before the first of this term.</summary>
-    public Beat? Report { get; set; }
+    public FailoverReport? Report { get; set; }
 
     /// <summary>The leader cannot count on it (<see cref="MissingMembers"/>).</summary>
     public bool IsMissing { get; set; }

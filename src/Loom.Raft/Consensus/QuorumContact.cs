@@ -125,7 +125,7 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
     private long TrustedUntil(Progress member)
     {
         long limit = member.LastHeard + state.ElectionTimeout + 1;
-        long suspected = Math.Max(member.SuspectedAt, member.LastHeard + state.Suspicions.LeastSilence);
+        long suspected = Math.Max(member.SuspectedAt, member.LastHeard + state.Suspicions.MinSilence);
         return suspected < limit
             ? Math.Min(limit, suspected + (GraceHeartbeats * state.Options.HeartbeatNanoseconds))
             : limit;

@@ -5,15 +5,24 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// The consensus of one member as a deterministic state machine (decision 0001): <see cref="Step"/> takes the time and
-/// an event, writes to the log's memory, and says what to send. No I/O, no threads, no clock, one seeded random.
-/// The driver owes it: a <see cref="Consensus.Wake"/> once <see cref="Output.NextDeadline"/> has passed (after the
-/// messages that already arrived, so that a paused process reads its leader's heartbeats before it doubts it), a
-/// <see cref="LogFlushed"/> after each flush, an <see cref="Applied"/> after each batch.
-/// This class takes the events and shows the state. <see cref="MessageRouter"/> takes messages to the roles,
-/// <see cref="RoleChanges"/> changes the role, and what a role does stands in <see cref="Follower"/>,
-/// <see cref="Candidate"/> and <see cref="Leader"/>.
+/// The Raft algorithm of one member. <see cref="Step"/> takes the time and one event, such as a message or a finished
+/// flush, and returns what the member must send.
 /// </summary>
+/// <remarks>
+/// <para>Bugs of consensus hide in rare orders of events, which threads and clocks make impossible to repeat. So the core
+/// has no thread, reads no clock and does no I/O. It writes entries to the log's memory, and is told later that they
+/// are on disk. The same events always give the same output, so the simulator can run this very code through millions
+/// of faults and replay any failure from its seed (decision 0001).</para>
+/// <para>The caller, Replica/ConsensusDriver, must give the core:</para>
+/// <list type="bullet">
+/// <item>a <see cref="Consensus.Wake"/> once <see cref="Output.NextDeadline"/> has passed. Messages that have already
+/// arrived come first, so that a process that was paused reads its leader's heartbeats before it doubts the leader;</item>
+/// <item>a <see cref="LogFlushed"/> after each flush, and an <see cref="Applied"/> after each applied batch.</item>
+/// </list>
+/// <para>This class only dispatches events and shows the state. <see cref="MessageRouter"/> passes messages on,
+/// <see cref="Leader"/> and <see cref="Follower"/> copy the log, and <see cref="RoleChanges"/> runs elections. All
+/// times are nanoseconds of a monotonic clock.</para>
+/// </remarks>
 internal sealed class RaftCore
 {
     private readonly CoreState state;
@@ -25,18 +34,18 @@ internal sealed class RaftCore
     private readonly SnapshotPlacement snapshots;
     private long dueAt = long.MaxValue;
 
-    /// <summary>After a long pause, the member has until then to connect to its peers again (N5).</summary>
+    /// <summary>After a long pause of the process, the member has until this time to reconnect before it reports a lost quorum (rule N5).</summary>
     private long reconnectsUntil = long.MinValue;
 
-    /// <summary>Recovers. The driver's first step is a Wake, whose output says when the next is due.</summary>
-    /// <param name="options">Settings.</param>
+    /// <summary>Continues from what the log has recovered, as a follower. The first event must be a <see cref="Consensus.Wake"/>.</summary>
+    /// <param name="options">The member's id, its timeouts and its limits.</param>
     /// <param name="log">The recovered log.</param>
     /// <param name="hardState">The recovered term and vote.</param>
-    /// <param name="commitHint">How far the log was known to be committed; capped by the log's last index.</param>
+    /// <param name="commitHint">An index that was committed before the restart. The true commit index may be higher.</param>
     /// <param name="configurations">Every configuration from the one in force at the log's base to the newest in the
-    /// log, ascending by index (L6).</param>
-    /// <param name="lastClusterTime">Stamp of the last entry of the log (of the base when it is empty).</param>
-    /// <param name="now">The monotonic clock.</param>
+    /// log, ascending by index.</param>
+    /// <param name="lastClusterTime">The cluster time in the log's last entry, or at the log's base if it is empty.</param>
+    /// <param name="now">The current time.</param>
     public RaftCore(
         RaftCoreOptions options,
         IRaftLog log,
@@ -75,57 +84,62 @@ internal sealed class RaftCore
 
     public long Term => state.Term;
 
-    /// <summary>The leader of the current term, or None.</summary>
+    /// <summary>The leader of the current term, or None if this member does not know one.</summary>
     public MemberId Leader => state.Leader;
 
-    /// <summary>This process has heard a leader, or has led.</summary>
+    /// <summary>True if this process has heard a leader since its start, or has led.</summary>
     public bool HasHadLeader => !follower.LastLeader.IsNone;
 
-    /// <summary>The leader, or else the other member that this one has just voted for. None: there is neither.</summary>
+    /// <summary>
+    /// The member to which writes should go: the leader, or else the candidate that this member has just voted for. It
+    /// is None if there is neither.
+    /// </summary>
     public MemberId ExpectedLeader =>
         state.Leader.IsNone && state.Role == RaftRole.Follower && timer.IsSticky ? state.Vote : state.Leader;
 
     public CoreInputs Inputs => state.Inputs;
 
-    /// <summary>How long a write to this log has lately waited for its flush, ns. Votes wait as long (E3).</summary>
+    /// <summary>How long a flush of this log has lately taken. A vote needs a flush, so the timeouts of an election grow with it (rule E3).</summary>
     public long FlushTime
     {
         get => state.FlushTime;
         set => state.FlushTime = Math.Min(value, ElectionTimer.LongestFlushTimeouts * state.ElectionTimeout);
     }
 
-    /// <summary>The last time that this member replaced a silent leader, from its first commit on. Null: it never has.</summary>
+    /// <summary>The times of the last failover that this member has won and completed with a commit, or null if there was none.</summary>
     public Failover? LastFailover => roles.LastFailover;
 
-    /// <summary>On a leader whose death a quorum would survive; elsewhere null.</summary>
+    /// <summary>Who would replace this leader, and how soon. It is null if this member does not lead, or no quorum would survive it.</summary>
     public FailoverEstimate? NextFailover => state.Role == RaftRole.Leader ? leader.NextFailover : null;
 
+    /// <summary>The highest index that this member knows to be committed.</summary>
     public long Commit => state.Commit;
 
-    /// <summary>The configuration in force (E4).</summary>
+    /// <summary>The members and settings in force. They are those of the newest configuration in the log, committed or not (rule E4).</summary>
     public Configuration Configuration => state.Quorum.Configuration;
 
-    /// <summary>Every configuration back to the base, ascending (E4, L6).</summary>
+    /// <summary>The configuration in force at the log's base and each later one, oldest first.</summary>
     public IReadOnlyList<ConfigurationAt> Configurations => state.Configurations.All;
 
     /// <summary>
-    /// On a leader: what an entry appended now would be stamped with (T5); elsewhere the stamp of the last entry.
+    /// The cluster time, by which leases expire (rule T5). A leader returns what it would write into an entry now. Any
+    /// other member returns the time in its last entry.
     /// </summary>
     public long ClusterTime =>
         state.Role == RaftRole.Leader ? state.ClusterTime.StampAt(state.Now) : state.ClusterTime.Last;
 
     /// <summary>
-    /// False: refuses to vote and does not campaign (E1). May be changed between steps, once the incarnation is pinned
-    /// or formation is complete (N5).
+    /// Whether this member may vote and campaign. It may not until the cluster has recorded its data directory, because a
+    /// member with a new disk has forgotten its earlier votes (rule E1). The caller sets it between two steps.
     /// </summary>
     public bool MayVote
     {
         get => state.MayVote;
         set
         {
-            bool starts = value && !state.MayVote && state.Role == RaftRole.Follower && state.Leader.IsNone;
+            bool getsVote = value && !state.MayVote && state.Role == RaftRole.Follower && state.Leader.IsNone;
             state.MayVote = value;
-            if (starts)
+            if (getsVote)
             {
                 roles.AwaitFirstLeader();
             }
@@ -139,13 +153,11 @@ internal sealed class RaftCore
         set => state.ClusterTime.Ratio = value;
     }
 
-    /// <summary>
-    /// On a follower: up to here the leader of this term surely holds the log, flushed and committed (E1).
-    /// </summary>
+    /// <inheritdoc cref="Follower.LeaderHolds"/>
     public long LeaderHolds => follower.LeaderHolds;
 
     /// <summary>
-    /// Fills a list with the members that the leader cannot count on; on a follower as the leader said last
+    /// Adds the members that the leader cannot count on to a list. A follower names those of the leader's last heartbeat
     /// (<see cref="Consensus.MissingMembers"/>).
     /// </summary>
     public void MissingMembers(List<MemberId> into)
@@ -160,8 +172,8 @@ internal sealed class RaftCore
     }
 
     /// <summary>
-    /// N5: no leader (a leader: no CommitQuorum) heard for 3E. A single voter that leads is its own quorum, also after a
-    /// pause.
+    /// Returns whether this member should refuse calls at once, because it has heard no leader for three election
+    /// timeouts, or leads and has heard no quorum for that long (rule N5). A sole voter is its own quorum.
     /// </summary>
     public bool NoQuorum(long now) =>
         now - state.LeaderHeardAt > 3 * state.ElectionTimeout
@@ -170,39 +182,42 @@ internal sealed class RaftCore
         && !(state.Role == RaftRole.Leader && state.Quorum.IsSoleVoter(state.Quorum.PositionOf(state.Self)));
 
     /// <summary>
-    /// From this time on, a failover would have brought this member a leader, so it is probably cut off (N5). It never is
-    /// while it leads, or while its leader's silence is usual.
+    /// The time by which a failover should have brought this member a new leader. If it has none by then, it is probably
+    /// cut off (rule N5). The value is long.MaxValue while the member leads, or trusts its leader.
     /// </summary>
     public long CutOffAt =>
         state.Role == RaftRole.Leader || (timer.IsSticky && !state.Leader.IsNone)
             ? long.MaxValue
             : Math.Max(state.LeaderHeardAt + state.Suspicions.Timeout, state.PromisedUntil) + timer.ElectionTime;
 
-    /// <summary>A transfer is under way here (E6): proposals are refused until it ends.</summary>
+    /// <summary>True while this member transfers its leadership, and therefore refuses proposals (rule E6).</summary>
     public bool Transferring => leader.Transferring;
 
     /// <summary>
-    /// This member leads, and an entry of its term is committed: what a former leader appended is in this log, or will
-    /// never be committed (E4).
+    /// True if this member leads and has committed an entry of its own term. From then on, each entry of a former leader
+    /// is either committed in this log or lost for good.
     /// </summary>
     public bool IsConfirmed => state.Role == RaftRole.Leader && leader.IsConfirmed;
 
     /// <inheritdoc cref="Replicator.Pins"/>
     public IEnumerable<long> Pins => state.Role == RaftRole.Leader ? leader.Pins : [];
 
-    /// <summary>This member's read lease. Where it has none, the lease has ended (G4).</summary>
+    /// <summary>This member's read lease. If it has none, the value is a lease that has already ended (rule G4).</summary>
     public HeldLease ReadLease => state.Role == RaftRole.Leader ? leader.ReadLease : follower.ReadLease;
 
-    /// <summary>On a leader: the leases of other members, for which each commit waits (G3); elsewhere none.</summary>
+    /// <summary>The read leases that this leader has granted. Commits wait for their holders (rule G3). Other members have none.</summary>
     public IReadOnlyList<GrantedLease> GrantedLeases => state.Role == RaftRole.Leader ? leader.GrantedLeases : [];
 
     /// <summary>Returns the index up to which one of the <see cref="GrantedLeases"/> lets this leader commit (G3, G9).</summary>
     public long CommitLimitOf(GrantedLease lease) => leader.CommitLimitOf(lease);
 
-    /// <summary>On a leader: a quorum has flushed up to here, and only holders delay the commit. Elsewhere the commit index.</summary>
+    /// <summary>
+    /// The index that a quorum has flushed. It is ahead of <see cref="Commit"/> while a commit waits for the holder of a
+    /// read lease. A member that does not lead returns its commit index.
+    /// </summary>
     public long QuorumIndex => state.Role == RaftRole.Leader ? leader.QuorumIndex : state.Commit;
 
-    /// <summary>On a leader: fills a view of every other member; elsewhere leaves the list empty.</summary>
+    /// <summary>Replaces the content of a list with what the leader knows of each other member. A follower leaves it empty.</summary>
     public void Peers(List<PeerView> into)
     {
         into.Clear();
@@ -211,22 +226,29 @@ internal sealed class RaftCore
             return;
         }
 
-        foreach (Progress p in leader.Members)
+        foreach (Progress member in leader.Members)
         {
-            if (p.Id != state.Self)
+            if (member.Id != state.Self)
             {
-                into.Add(PeerView.Of(p));
+                into.Add(PeerView.Of(member));
             }
         }
     }
 
-    /// <summary>Handles one event at one time. The output is valid until the next call.</summary>
+    /// <summary>Handles one event.</summary>
+    /// <returns>What the caller must send and whom it must answer. The next call reuses the object.</returns>
     public Output Step(long now, RaftEvent @event)
     {
-        (RaftRole role, long term, MemberId known) = (state.Role, state.Term, state.Leader);
+        RaftRole roleBefore = state.Role;
+        long termBefore = state.Term;
+        MemberId leaderBefore = state.Leader;
         state.Output.Clear();
         state.Now = now;
-        reconnectsUntil = WakesFromPause(now) ? now + (2 * state.ElectionTimeout) : reconnectsUntil;
+        if (WakesFromPause(now))
+        {
+            reconnectsUntil = now + (2 * state.ElectionTimeout);
+        }
+
         if (state.Role == RaftRole.Leader)
         {
             leader.BeginStep();
@@ -242,11 +264,15 @@ internal sealed class RaftCore
         state.Output.SnapshotNeeded = follower.NeededSnapshot;
         dueAt = state.Role == RaftRole.Leader ? leader.NextDeadline : follower.NextDeadline;
         state.Output.NextDeadline = dueAt;
-        state.Output.StateChanged |= role != state.Role || term != state.Term || known != state.Leader;
+        state.Output.StateChanged |=
+            roleBefore != state.Role || termBefore != state.Term || leaderBefore != state.Leader;
         return state.Output;
     }
 
-    /// <summary>The process was held up while it still took calls. It has not listened, so the silence proves nothing.</summary>
+    /// <summary>
+    /// Returns whether the process has overslept its deadline by an election timeout, and had a quorum when it stopped.
+    /// It has not listened since, so the silence of the others proves nothing.
+    /// </summary>
     private bool WakesFromPause(long now) =>
         dueAt < now - state.ElectionTimeout && dueAt - state.LeaderHeardAt <= 3 * state.ElectionTimeout;
 
@@ -256,7 +282,7 @@ internal sealed class RaftCore
         switch (@event)
         {
             case MessageReceived received:
-                messages.Take(received.Message);
+                messages.Route(received.Message);
                 break;
             case LogFlushed when leads:
                 state.LogFlushed();
@@ -273,10 +299,10 @@ internal sealed class RaftCore
                 RefuseProposals(propose.Items);
                 break;
             case ReadIndexRequested read when leads:
-                leader.RequestRead(state.Self, state.Options.Incarnation, read.Context);
+                leader.RequestRead(state.Self, state.Options.Incarnation, read.RequestId);
                 break;
             case ReadIndexRequested read:
-                follower.RequestRead(read.Context);
+                follower.RequestRead(read.RequestId);
                 break;
             case ReadLeaseWanted wanted:
                 state.WantsReadLease = wanted.IsWanted;
@@ -327,8 +353,8 @@ internal sealed class RaftCore
     }
 
     /// <summary>
-    /// The driver has seen this term flushed. A follower then responds to heartbeats at once. Otherwise it would wait for the
-    /// first entry of the term, and on a slow disk its new leader would hear no quorum in time (L8).
+    /// Tells the core that a term is flushed, so that messages of that term need not wait any more (rule L8). Otherwise
+    /// the core would learn it only from the flush of the term's first entry, which is too late on a slow disk.
     /// </summary>
     public void NoteTermOnDisk(long term) => state.TermOnDisk = Math.Max(state.TermOnDisk, term);
 
@@ -366,7 +392,7 @@ internal sealed class RaftCore
         }
     }
 
-    /// <summary>The member acts at the next Wake. So a message of the leader that waits behind this event comes first.</summary>
+    /// <summary>Only sets timers. The member acts at the next Wake, so a heartbeat that is already queued can still clear the leader.</summary>
     private void OnSuspected(PeerSuspected suspected)
     {
         if (state.Role == RaftRole.Leader)

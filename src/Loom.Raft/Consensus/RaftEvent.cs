@@ -46,10 +46,10 @@ internal sealed record Propose(IReadOnlyList<ProposalItem> Items) : RaftEvent
 internal readonly record struct ProposalItem(ulong Tag, EntryKind Kind, ReadOnlyMemory<byte> Body);
 
 /// <summary>
-/// Ask for a linearizable read index; the response carries the context in <see cref="Output.Reads"/>. Works on every role
+/// Ask for a linearizable read index; the response carries the id in <see cref="Output.Reads"/>. Works on every role
 /// (R1).
 /// </summary>
-internal sealed record ReadIndexRequested(ulong Context) : RaftEvent;
+internal sealed record ReadIndexRequested(ulong RequestId) : RaftEvent;
 
 /// <summary>From now on this member wants a read lease, or wants none (G2). Works on every role.</summary>
 internal sealed record ReadLeaseWanted(bool IsWanted) : RaftEvent;

@@ -40,4 +40,4 @@ internal sealed class ReadIndexQueue
 }
 
 /// <summary>One request: who asked, under which name, what it must see, and which round must be confirmed.</summary>
-internal readonly record struct PendingRead(MemberId From, ulong Incarnation, ulong Context, long Index, long Round);
+internal readonly record struct PendingRead(MemberId From, ulong Incarnation, ulong RequestId, long Index, long Round);

@@ -24,15 +24,15 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
     }
 
     /// <summary>A new term. The leader knows only where the logs of its voters end, so its first round trip can commit.</summary>
-    public void Begin(IReadOnlyList<Message> votes)
+    public void Begin(IReadOnlyList<VoteResponse> votes)
     {
         members = [];
         Reconfigure();
-        foreach (Message vote in votes)
+        foreach (VoteResponse vote in votes)
         {
-            if (vote.Index >= state.Log.Log.BaseIndex && state.Log.Holds(vote.Index, vote.LogTerm))
+            if (vote.LastIndex >= state.Log.Log.BaseIndex && state.Log.Holds(vote.LastIndex, vote.LastTerm))
             {
-                Find(vote.From)?.ReplicateAfter(vote.Index);
+                Find(vote.From)?.ReplicateAfter(vote.LastIndex);
             }
         }
     }
@@ -191,14 +191,10 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
 
         to.AskSnapshot(state.Log.Log.BaseIndex, state.Now);
         state.Send(
-            new Message
+            new SnapshotNeeded(state.Self, to.Id, state.Term)
             {
-                Kind = MessageKind.SnapshotNeeded,
-                From = state.Self,
-                To = to.Id,
-                Term = state.Term,
-                Index = to.SnapshotIndex,
-                LogTerm = state.Log.TermAt(to.SnapshotIndex),
+                MinIndex = to.SnapshotIndex,
+                MinIndexTerm = state.Log.TermAt(to.SnapshotIndex),
                 Commit = state.Commit,
             }
         );
@@ -222,7 +218,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         {
             if (i != self && (successors is not null || state.Quorum.IsVoter(i)))
             {
-                SendHeartbeat(members[i], round, successors?.BeatFor(members[i]));
+                SendHeartbeat(members[i], round, successors?.PlanFor(members[i]));
             }
         }
     }
@@ -237,7 +233,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         {
             if (i != self && members[i].Replicating && members[i].CommitSent < state.Commit)
             {
-                SendHeartbeat(members[i], round: 0, beat: null);
+                SendHeartbeat(members[i], round: 0, plan: null);
             }
         }
     }
@@ -281,42 +277,34 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         long previous = to.Next - 1;
         to.CommitSent = state.Commit;
         state.Send(
-            new Message
+            new AppendRequest(state.Self, to.Id, state.Term)
             {
-                Kind = MessageKind.Append,
-                From = state.Self,
-                To = to.Id,
-                Term = state.Term,
-                Index = previous,
-                LogTerm = state.Log.TermAt(previous),
+                PreviousIndex = previous,
+                PreviousTerm = state.Log.TermAt(previous),
                 Entries = entries,
                 Commit = state.Commit,
                 Round = rounds.Sent,
-                RejectHint = state.Log.Log.DurableIndex,
-                Context = counters.Mark(members, previous, previous + entries.Count),
+                LeaderFlushed = state.Log.Log.DurableIndex,
+                CounterBits = counters.Mark(members, previous, previous + entries.Count),
             }
         );
     }
 
-    private void SendHeartbeat(Progress to, long round, Beat? beat)
+    private void SendHeartbeat(Progress to, long round, FailoverPlan? plan)
     {
         bool known = to.Match >= state.Log.Log.BaseIndex;
         to.CommitSent = state.Commit;
         state.Send(
-            new Message
+            new Heartbeat(state.Self, to.Id, state.Term)
             {
-                Kind = MessageKind.Heartbeat,
-                From = state.Self,
-                To = to.Id,
-                Term = state.Term,
-                Index = known ? to.Match : 0,
-                LogTerm = known ? state.Log.TermAt(to.Match) : 0,
+                Match = known ? to.Match : 0,
+                MatchTerm = known ? state.Log.TermAt(to.Match) : 0,
                 Commit = state.Commit,
                 Round = round,
-                RejectHint = state.Log.Log.DurableIndex,
-                Context = MissingMembers.BitsFor(state, known ? to.Match : 0),
-                Promise = round > 0 && promises.Asks(to.Match) ? promises.Duration : 0,
-                Beat = beat,
+                LeaderFlushed = state.Log.Log.DurableIndex,
+                MissingBits = MissingMembers.BitsFor(state, known ? to.Match : 0),
+                PromiseDuration = round > 0 && promises.Asks(to.Match) ? promises.Duration : 0,
+                Plan = plan,
             }
         );
     }

@@ -2,47 +2,55 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Consensus;
 
-/// <summary>
-/// Takes this member from role to role: a follower that suspects its leader asks for pre-votes, then for votes, and leads
-/// or follows (E2, E3). It keeps its leader while it only asks for pre-votes, so a false alarm disturbs no call.
-/// </summary>
+/// <summary>Runs this member's part in an election, and makes every change of its role.</summary>
+/// <remarks>
+/// <para>When the leader dies, writes pause until another voter leads. Textbook Raft waits for a long random timeout,
+/// so that the voters seldom campaign at once and split the vote. Loom acts as soon as the failure detector suspects
+/// the leader, and avoids the split by an order that the leader has announced in advance (rules E2 and E3):</para>
+/// <code>
+/// Follower ── suspects the leader ──► PreCandidate ── has a quorum of pre-votes, ──► Candidate ── has a majority ──► Leader
+///                                                     and its turn has come                       of the votes
+/// </code>
+/// <para>The first voter in the order of <see cref="Successors"/> campaigns as soon as it has its pre-votes. Each other
+/// voter waits one <see cref="ElectionTimer.HeadStart"/> for each voter before it, except for those whose log is behind
+/// its own. Usually the first one's request for a vote arrives in that time, and the others vote for it.</para>
+/// <para>Invariants:</para>
+/// <list type="bullet">
+/// <item>A pre-candidate keeps its term and its leader, so a false alarm disturbs no call.</item>
+/// <item>Any role becomes a follower when it hears the leader of its term, or learns of a later term.</item>
+/// <item>The order and all timers only affect speed. The rules of <see cref="VoteHandler"/> keep an election safe.</item>
+/// </list>
+/// </remarks>
 internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower follower, Leader leader)
 {
-    private const long Never = long.MaxValue;
-
     private readonly Candidate candidate = new(state, follower);
-
-    /// <summary>Since when the pre-votes are enough, plus the jitter of this attempt.</summary>
-    private long turnFrom = Never;
-
-    /// <summary>When this member first asked for pre-votes since it last heard a leader.</summary>
-    private long noticedAt = long.MinValue;
-
-    /// <summary>A leader that hears no quorum still sends. When it steps down, it tells since when it has committed nothing.</summary>
-    private long stalledAt = Never;
-
-    /// <summary>Waits for the first commit of this term.</summary>
-    private (Failover Times, long ElectedAt)? failover;
-
-    /// <inheritdoc cref="RaftCore.LastFailover"/>
-    public Failover? LastFailover { get; private set; }
+    private readonly FailoverStopwatch stopwatch = new(state, follower);
 
     /// <summary>
-    /// At the start. In a cluster that never elected a leader, a campaign disturbs no leader. So its members campaign
-    /// at once and do not wait for the election timeout. A single voter does not wait either: it needs no other
-    /// vote. Nor does a member that found all voters without a leader. If they have elected one since, they ignore its
-    /// pre-vote.
+    /// The time from which this pre-candidate waits for its turn: when it had enough pre-votes, plus a random delay if
+    /// an election has failed before. It is null while the pre-votes are not enough.
     /// </summary>
+    private long? turnFrom;
+
+    /// <inheritdoc cref="RaftCore.LastFailover"/>
+    public Failover? LastFailover => stopwatch.Last;
+
+    /// <summary>Sets the first election timer after a start.</summary>
+    /// <remarks>A member usually waits for the election timeout, because a leader may exist that has not called yet. It
+    /// campaigns at once if that cannot be so: the cluster has never had an election, this member is the only voter, or
+    /// all other voters have just said that they know no leader. If they have elected one since, they ignore its
+    /// pre-vote.</remarks>
     public void AwaitFirstLeader()
     {
         timer.AwaitLeader();
-        bool alone = state.Quorum.IsSoleVoter(state.Quorum.PositionOf(state.Self));
-        if (state.MayCampaign && (state.Term == 0 || alone || state.Options.FoundNoLeader))
+        bool isSoleVoter = state.Quorum.IsSoleVoter(state.Quorum.PositionOf(state.Self));
+        if (state.MayCampaign && (state.Term == 0 || isSoleVoter || state.Options.FoundNoLeader))
         {
             timer.Shorten(state.Now);
         }
     }
 
+    /// <summary>Takes the next step towards leadership if the election timer has run out.</summary>
     public void CampaignIfDue()
     {
         if (!timer.IsDue)
@@ -54,9 +62,9 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         {
             timer.AwaitLeader();
         }
-        else if (state.Role == RaftRole.PreCandidate && turnFrom != Never)
+        else if (state.Role == RaftRole.PreCandidate && turnFrom is not null)
         {
-            BecomeCandidate(transfer: false);
+            BecomeCandidate(isTransfer: false);
         }
         else
         {
@@ -64,32 +72,31 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         }
     }
 
-    /// <summary>The leader of this term hands over to this member (E6).</summary>
-    public void TakeOver() => BecomeCandidate(transfer: true);
+    /// <summary>Campaigns at once and without pre-votes, because the leader transfers leadership to this member (rule E6).</summary>
+    public void TakeOver() => BecomeCandidate(isTransfer: true);
 
-    /// <summary>This leader hands over to itself, because only a new term ends the order of a failed transfer (G5).</summary>
+    /// <summary>Has this leader elected again in a new term (<see cref="Leader.NeedsNewTerm"/> says why).</summary>
     public void RenewTerm()
     {
         leader.End();
-        BecomeCandidate(transfer: true);
+        BecomeCandidate(isTransfer: true);
     }
 
-    /// <summary>This leader or candidate gives up. Its request for pre-votes tells the others so.</summary>
+    /// <summary>Gives up as a leader or a candidate. The member then asks for pre-votes, which tells the others so.</summary>
     public void StepDown()
     {
         BecomeFollower(state.Term, MemberId.None);
         timer.Shorten(state.Now);
     }
 
-    /// <summary>A response to this member's request for a pre-vote.</summary>
-    public void OnPreVoteResponse(Message response)
+    public void OnPreVoteResponse(PreVoteResponse response)
     {
         candidate.CountPreVote(response);
         DecidePreVotes();
     }
 
-    /// <summary>A response to this member's request for a vote in the current term, however late it comes.</summary>
-    public void OnVoteResponse(Message response)
+    /// <summary>Counts a vote of the current term, even if the election has timed out. The voter's disk may be slow.</summary>
+    public void OnVoteResponse(VoteResponse response)
     {
         if (candidate.CountsVotes)
         {
@@ -98,14 +105,13 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         }
     }
 
-    /// <summary>Another voter asks for pre-votes.</summary>
-    public void OnRival(Message request)
+    /// <summary>
+    /// Notes that another voter asks for pre-votes. Its request shows how long its log is, and counts as its pre-vote for
+    /// this member unless this member's log is behind.
+    /// </summary>
+    public void OnRival(PreVoteRequest request)
     {
-        if (request.From == follower.LastLeader && request.Context <= 3 * (ulong)state.ElectionTimeout)
-        {
-            stalledAt = Math.Min(stalledAt, state.Now - (long)request.Context);
-        }
-
+        stopwatch.OnPreVoteRequest(request);
         candidate.OnRival(request);
         if (state.Role == RaftRole.PreCandidate)
         {
@@ -113,7 +119,8 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         }
     }
 
-    /// <summary>The sender leads this term, so this member follows it.</summary>
+    /// <summary>Follows a member that has sent a message which only the leader of the current term sends.</summary>
+    /// <exception cref="InvalidOperationException">This member leads the same term, which the rules make impossible.</exception>
     public void Follow(MemberId from)
     {
         if (state.Role == RaftRole.Leader)
@@ -121,13 +128,16 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
             throw new InvalidOperationException($"{from} claims to lead term {state.Term}, which {state.Self} leads");
         }
 
-        (noticedAt, stalledAt) = (long.MinValue, Never);
+        stopwatch.Reset();
         if (state.Role != RaftRole.Follower || state.Leader != from)
         {
             BecomeFollower(state.Term, from);
         }
     }
 
+    /// <summary>Makes this member a follower, in the current term or a later one.</summary>
+    /// <param name="term">The term. A later one is saved, with no vote yet.</param>
+    /// <param name="knownLeader">The leader of that term, or None if it is not known.</param>
     public void BecomeFollower(long term, MemberId knownLeader)
     {
         if (state.Role == RaftRole.Leader)
@@ -147,92 +157,83 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
         timer.AwaitPreVotes();
     }
 
-    /// <summary>After each step of a leader.</summary>
+    /// <summary>Completes <see cref="LastFailover"/> once this leader has committed. The core calls it after each step.</summary>
     public void NoteFirstCommit()
     {
-        if (failover is var (times, electedAt) && leader.IsConfirmed)
+        if (leader.IsConfirmed)
         {
-            (LastFailover, failover) = (times with { Commit = state.Now - electedAt }, null);
-            state.Output.StateChanged = true;
+            stopwatch.OnCommitted();
         }
     }
 
     private void BecomePreCandidate()
     {
         state.Role = RaftRole.PreCandidate;
-        (turnFrom, noticedAt) = (Never, noticedAt == long.MinValue ? state.Now : noticedAt);
+        turnFrom = null;
+        stopwatch.OnLeaderSuspected();
         timer.AwaitPreVotes();
         candidate.AskPreVotes();
         DecidePreVotes();
     }
 
-    private void BecomeCandidate(bool transfer)
+    private void DecidePreVotes()
+    {
+        switch (candidate.PreVoteResult)
+        {
+            case ElectionResult.Won:
+                CampaignInTurn();
+                break;
+            case ElectionResult.Lost:
+                BecomeFollower(state.Term, state.Leader);
+                break;
+        }
+    }
+
+    /// <summary>Campaigns now if no better successor exists, and otherwise sets the timer to the end of their head start.</summary>
+    private void CampaignInTurn()
+    {
+        turnFrom ??= state.Now + timer.DrawJitter();
+        timer.AwaitTurn(turnFrom.Value + timer.HeadStart(candidate.CountBetterSuccessors()));
+        if (timer.IsDue)
+        {
+            BecomeCandidate(isTransfer: false);
+        }
+    }
+
+    private void BecomeCandidate(bool isTransfer)
     {
         follower.SetLeader(MemberId.None);
         state.SaveHardState(state.Term + 1, state.Self);
         follower.ForgetVerified();
         state.Role = RaftRole.Candidate;
         timer.AwaitVotes();
-        candidate.AskVotes(transfer);
+        candidate.AskVotes(isTransfer);
         DecideVotes();
-    }
-
-    private void DecidePreVotes()
-    {
-        long result = candidate.PreVoteResult;
-        if (result < 0)
-        {
-            BecomeFollower(state.Term, state.Leader);
-        }
-        else if (result > 0)
-        {
-            CampaignInTurn();
-        }
     }
 
     private void DecideVotes()
     {
-        long result = candidate.VoteResult;
-        if (result > 0)
+        switch (candidate.VoteResult)
         {
-            BecomeLeader();
-        }
-        else if (result < 0 && state.Role == RaftRole.Candidate)
-        {
-            // It has deposed the leader in vain. A better voter may be waiting for its pre-vote.
-            StepDown();
-        }
-    }
-
-    /// <summary>All survivors have their pre-votes at about the same time. Only the best one campaigns at once (E3).</summary>
-    private void CampaignInTurn()
-    {
-        if (turnFrom == Never)
-        {
-            turnFrom = state.Now + timer.DrawJitter();
-        }
-
-        timer.AwaitTurn(turnFrom + timer.HeadStart(candidate.CountBetterSuccessors()));
-        if (timer.IsDue)
-        {
-            BecomeCandidate(transfer: false);
+            case ElectionResult.Won:
+                BecomeLeader();
+                break;
+            case ElectionResult.Lost when state.Role == RaftRole.Candidate:
+                // This member has deposed the leader in vain. A better voter may be waiting for its pre-vote.
+                StepDown();
+                break;
         }
     }
 
     private void BecomeLeader()
     {
+        // The requests for these votes left only after the term was flushed. A sole voter has no such proof.
         if (candidate.Grants.Count > 0)
         {
             state.TermOnDisk = state.Term;
         }
 
-        MemberId former = follower.LastLeader;
-        long began = Math.Min(follower.HeardAt, stalledAt);
-        failover =
-            noticedAt == long.MinValue || former.IsNone || former == state.Self
-                ? null
-                : (new Failover(state.Term, former, noticedAt - began, state.Now - noticedAt, 0), state.Now);
-        (noticedAt, stalledAt) = (long.MinValue, Never);
+        stopwatch.OnElected();
         candidate.StopCountingVotes();
         state.Role = RaftRole.Leader;
         follower.Lead();

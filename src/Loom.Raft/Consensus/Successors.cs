@@ -2,25 +2,38 @@ using Loom.Raft.Model;
 
 namespace Loom.Raft.Consensus;
 
-/// <summary>
-/// The order in which the other voters campaign if this leader dies (E3). Each periodic heartbeat tells a voter which ones
-/// come before it.
-/// </summary>
+/// <summary>Ranks the other voters, so that the best one campaigns first if this leader dies (rule E3).</summary>
+/// <remarks>
+/// <para>All survivors notice a leader's death at about the same time. If they all campaigned, each would vote for
+/// itself and none would win. So the leader decides the order while it is alive, and each periodic heartbeat tells a
+/// voter which others come before it. The first of these tests that tells two voters apart decides:</para>
+/// <list type="number">
+/// <item>A healthy voter comes before one that is silent or behind, lacks its data, or is about to lose its vote.</item>
+/// <item>A voter in another datacenter comes before one beside the leader. That one may die with the leader, and all
+/// after it would wait for it in vain.</item>
+/// <item>The datacenters that the operator prefers come first, in the given order.</item>
+/// <item>The voter with the shorter round trip to a quorum comes first, because its election and its writes are faster.</item>
+/// </list>
+/// <para>The order is only advice. A wrong or stale one costs time, and never safety.</para>
+/// </remarks>
 internal sealed class Successors(CoreState state)
 {
-    /// <summary>The order changes only for a clear gain, because voters that know different orders may split the vote.</summary>
-    private const long LeastGain = 5_000_000;
+    /// <summary>
+    /// A voter moves up only if its round trip is shorter by a quarter and these nanoseconds. The order must be stable,
+    /// because voters that know different orders may split the vote.
+    /// </summary>
+    private const long MinGain = 5_000_000;
 
     private readonly List<Progress> order = [];
 
-    /// <summary>The first successor reaches a quorum clearly sooner than this leader reaches that successor (E8).</summary>
+    /// <summary>True if the first successor reaches a quorum clearly sooner than this leader reaches that successor (rule E8).</summary>
     public bool HaveBetterLinks =>
         order is [{ LacksState: false } first, ..] && IsNearer(first, first.RoundTripNanoseconds);
 
-    /// <summary>Before each periodic heartbeat.</summary>
+    /// <summary>Updates the order from what the leader now knows of each voter. It runs before each periodic heartbeat.</summary>
     public void Rank(Replicator replicator)
     {
-        _ = order.RemoveAll(one => replicator.Find(one.Id) != one || !IsOtherVoter(one));
+        order.RemoveAll(one => replicator.Find(one.Id) != one || !IsOtherVoter(one));
         foreach (Progress member in replicator.Members)
         {
             if (IsOtherVoter(member) && !order.Contains(member))
@@ -33,6 +46,8 @@ internal sealed class Successors(CoreState state)
             state.Quorum.Configuration,
             state.Options.PreferredDatacenters
         );
+
+        // An insertion sort, because voters that are about as good must keep their order.
         for (int i = 1; i < order.Count; i++)
         {
             for (int at = i; at > 0 && IsBetter(order[at], order[at - 1], preferred); at--)
@@ -42,8 +57,11 @@ internal sealed class Successors(CoreState state)
         }
     }
 
-    /// <summary>A member that may lack the leader's configuration cannot read its positions, and comes after all others.</summary>
-    public Beat BeatFor(Progress member)
+    /// <summary>
+    /// Returns what a periodic heartbeat tells this member about the order. A member that may lack the leader's
+    /// configuration would misread the positions, so it is told that all others come first.
+    /// </summary>
+    public FailoverPlan PlanFor(Progress member)
     {
         ulong before = 0;
         for (int i = 0; i < order.Count && order[i] != member; i++)
@@ -51,15 +69,15 @@ internal sealed class Successors(CoreState state)
             before |= 1UL << state.Quorum.PositionOf(order[i].Id);
         }
 
-        return new Beat(
+        return new FailoverPlan(
             member.Match >= state.Configurations.Index ? before : ulong.MaxValue,
-            state.Suspicions.FalseSilence,
-            0
+            state.Suspicions.FalseSilence
         );
     }
 
-    /// <summary>What the voters' reports say of a failover now. Null: no quorum would survive this leader.</summary>
-    /// <param name="promise">How long the voters promise (G1); 0: they do not.</param>
+    /// <summary>Estimates from the voters' reports who would take over if this leader died now, and how long writes would pause.</summary>
+    /// <param name="promise">The nanoseconds for which the voters promise to elect no other leader (rule G1), or 0.</param>
+    /// <returns>The estimate, or null if no quorum would survive this leader.</returns>
     public FailoverEstimate? Estimate(long promise)
     {
         if (order is not [{ IsMissing: false, Report: { RoundTrip: not QuorumRoundTrip.Unknown } report } first, ..])
@@ -67,18 +85,20 @@ internal sealed class Successors(CoreState state)
             return null;
         }
 
-        Span<long> haste = stackalloc long[state.Quorum.Count];
-        haste.Fill(-state.ElectionTimeout);
+        // Reached finds the highest value that a quorum has. The timeouts are negated, so that it finds the soonest.
+        Span<long> negatedTimeouts = stackalloc long[state.Quorum.Count];
+        negatedTimeouts.Fill(-state.ElectionTimeout);
         foreach (Progress member in order)
         {
             if (state.Quorum.PositionOf(member.Id) is >= 0 and var position && member.Report is { } own)
             {
-                haste[position] = -own.Silence;
+                negatedTimeouts[position] = -own.SuspicionTimeout;
             }
         }
 
-        // The pre-votes are pushed, so they take half a round trip. The votes and the first commit take one each, and three flushes.
-        long notice = Math.Max(promise, Math.Max(report.Silence, -state.Quorum.Reached(haste)));
+        // A request for a pre-vote counts as one, so the pre-votes take half a round trip. The votes and the first commit
+        // take one round trip each, and three flushes together.
+        long notice = Math.Max(promise, Math.Max(report.SuspicionTimeout, -state.Quorum.Reached(negatedTimeouts)));
         return new FailoverEstimate(
             first.Id,
             notice + (5 * Math.Min(report.RoundTrip, state.ElectionTimeout) / 2) + (3 * state.FlushTime)
@@ -95,9 +115,9 @@ internal sealed class Successors(CoreState state)
     }
 
     private static bool IsNearer(Progress member, long roundTrip) =>
-        member.Report?.RoundTrip < roundTrip - (roundTrip / 4) - LeastGain;
+        member.Report?.RoundTrip < roundTrip - (roundTrip / 4) - MinGain;
 
-    /// <summary>Smaller is better. The voters of the leader's own datacenter may die with it, and all others would wait for them.</summary>
+    /// <summary>Returns the results of the first three tests of the ranking. The smaller tuple comes first.</summary>
     private (bool IsUnfit, bool IsBesideLeader, int Preference) ClassOf(Progress voter, IReadOnlyList<string> preferred)
     {
         Configuration members = state.Quorum.Configuration;

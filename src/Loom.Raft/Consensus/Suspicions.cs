@@ -13,10 +13,10 @@ internal sealed class Suspicions(CoreState state)
     private long silentSince;
 
     /// <summary>The silence of its leader after which this member would act now.</summary>
-    public long Timeout => Math.Min(Math.Max(state.Inputs.MeasuredTimeout, LeastSilence), state.ElectionTimeout);
+    public long Timeout => Math.Min(Math.Max(state.Inputs.MeasuredTimeout, MinSilence), state.ElectionTimeout);
 
     /// <summary>The member acts on no shorter silence.</summary>
-    public long LeastSilence => alarms.LeastSilence(state.Now);
+    public long MinSilence => alarms.MinSilence(state.Now);
 
     /// <summary>The silence of the newest suspect, if that has spoken again; else 0.</summary>
     public long FalseSilence { get; private set; }

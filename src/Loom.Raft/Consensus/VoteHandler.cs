@@ -1,97 +1,80 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>Handles requests for votes and pre-votes, in every role (E1 to E3, L8).</summary>
+/// <summary>Decides whether this member gives a candidate its vote or its pre-vote.</summary>
+/// <remarks>
+/// <para>A term must never have two leaders, and a new leader must have every committed entry. Two rules of the voters
+/// ensure both, because any two majorities have a voter in common (rule E3):</para>
+/// <list type="bullet">
+/// <item>A member votes for one candidate in a term. It flushes its vote before it answers, so a crash cannot make it
+/// vote again (rule L8).</item>
+/// <item>It votes only for a candidate whose log is at least as up to date as its own. A committed entry is on a
+/// majority, so a candidate that lacks the entry cannot win.</item>
+/// </list>
+/// <para>A pre-vote applies the same test to the log, but changes nothing and binds the member to nothing.</para>
+/// </remarks>
 internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
 {
     /// <summary>
-    /// Stickiness (E2): this member trusts a leader, so it grants no pre-vote. It still gives a vote: that candidate has
-    /// raised its term, and so deposes the leader anyway.
+    /// True while this member trusts a leader, and therefore ignores pre-votes for a later term (rule E2). It still
+    /// gives real votes, because such a candidate has raised its term and deposes the leader anyway.
     /// </summary>
-    public bool IsSticky => (state.Role == RaftRole.Leader || timer.IsSticky);
+    public bool IsSticky => state.Role == RaftRole.Leader || timer.IsSticky;
 
     /// <summary>
-    /// G1: read leases may stand on this member's promise. A leader's own order overrides it, because that leader has
-    /// ended its leases first (G5).
+    /// Returns whether this member must ignore the request, because it has promised its leader to elect no other one
+    /// for now. Read leases rest on that promise (rule G1). A transfer is exempt, because the leader has ended its
+    /// leases before it ordered the campaign (rule G5).
     /// </summary>
-    public bool IsBound(Message request) => !request.Transfer && state.Now < state.PromisedUntil;
+    public bool IsBoundByPromise(CampaignRequest request) =>
+        request is not VoteRequest { IsTransfer: true } && state.Now < state.PromisedUntil;
 
-    /// <summary>
-    /// A request of this term or, for a pre-vote, of a later one. A member that gave its vote waits for the outcome of
-    /// that election before it campaigns.
-    /// </summary>
-    public void Respond(Message request)
+    /// <summary>Answers whether this member would vote for the sender. The request is of this term or a later one.</summary>
+    public void OnPreVoteRequest(PreVoteRequest request)
     {
-        bool preVote = request.Kind == MessageKind.PreVote;
-        bool grant = MayVote() && IsFree(request, preVote) && state.Log.IsUpToDate(request.Index, request.LogTerm);
-        if (preVote)
-        {
-            // A granted pre-vote speaks of the term the candidate would campaign in, a refusal of the term here.
-            // Neither promises anything (L8).
-            state.Send(Response(request, MessageKind.PreVoteResponse, grant ? request.Term : state.Term, !grant));
-            return;
-        }
+        bool isFree = request.Term > state.Term || IsVoteFreeFor(request.From);
+        bool isGranted = isFree && IsEligible(request);
 
-        if (grant)
+        // A grant names the term that the candidate wants to start. A refusal tells it the term of this member.
+        long term = isGranted ? request.Term : state.Term;
+        state.Send(new PreVoteResponse(state.Self, request.From, term) { IsGranted = isGranted });
+    }
+
+    /// <summary>Gives or refuses this member's vote of the current term.</summary>
+    public void OnVoteRequest(VoteRequest request)
+    {
+        bool isGranted = IsVoteFreeFor(request.From) && IsEligible(request);
+        if (isGranted)
         {
             state.SaveHardState(state.Term, request.From);
+
+            // A campaign of this member would now only disturb the election that it has voted in.
             timer.AwaitVotes();
         }
         else if (state.Vote.IsNone && state.Leader.IsNone)
         {
-            // The candidate has deposed the leader, and its log is behind this one. It may never win.
+            // The candidate has deposed the leader, but its log is behind and it may never win. So do not wait for it.
             timer.Shorten(state.Now);
         }
 
         state.SendAfterFlush(
-            Response(request, MessageKind.VoteResponse, state.Term, !grant) with
+            new VoteResponse(state.Self, request.From, state.Term)
             {
-                Index = state.Log.LastIndex,
-                LogTerm = state.Log.LastTerm,
+                IsGranted = isGranted,
+                LastIndex = state.Log.LastIndex,
+                LastTerm = state.Log.LastTerm,
             }
         );
     }
 
-    /// <summary>A request from a term that is over: the sender learns the term here (E3).</summary>
-    public void Refuse(Message request)
-    {
-        bool preVote = request.Kind == MessageKind.PreVote;
-        state.Send(
-            Response(
-                request,
-                preVote ? MessageKind.PreVoteResponse : MessageKind.VoteResponse,
-                state.Term,
-                reject: true
-            )
-        );
-    }
+    /// <summary>Returns whether this member may vote at all, and the candidate's log is at least as up to date as its own.</summary>
+    /// <remarks>A member whose data directory the cluster has not recorded may have forgotten an earlier vote, so it never
+    /// votes (rule E1). Every other member answers, even if it does not know itself as a voter. It may have been made one
+    /// by an entry that it has not received yet, and without its vote the others could lack a majority. The candidate's
+    /// configuration decides whose votes count.</remarks>
+    private bool IsEligible(CampaignRequest request) =>
+        state.MayVote && state.Log.IsUpToDate(request.LastIndex, request.LastTerm);
 
-    /// <summary>
-    /// An incarnation that the configuration does not pin never votes (E1). Every other member may vote when asked,
-    /// even if it does not know itself as a voter. The candidate's configuration says whose votes count, and a member
-    /// that was made a voter may not have heard of it yet. If it refused, the others could lack a majority although all
-    /// but one of them live.
-    /// </summary>
-    private bool MayVote()
-    {
-        return state.MayVote;
-    }
-
-    private bool IsFree(Message request, bool preVote)
-    {
-        if (preVote && request.Term > state.Term)
-        {
-            return true;
-        }
-        return state.Vote == request.From || (state.Vote.IsNone && state.Leader.IsNone);
-    }
-
-    private static Message Response(Message request, MessageKind kind, long term, bool reject) =>
-        new()
-        {
-            Kind = kind,
-            From = request.To,
-            To = request.From,
-            Term = term,
-            Reject = reject,
-        };
+    /// <summary>Returns whether this term's vote is unused, or went to this same candidate, which asks again.</summary>
+    private bool IsVoteFreeFor(MemberId candidate) =>
+        state.Vote == candidate || (state.Vote.IsNone && state.Leader.IsNone);
 }

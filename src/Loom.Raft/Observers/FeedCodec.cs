@@ -44,7 +44,7 @@ internal static class FeedCodec
     public static void Encode(WireWriter writer, FeedBatch batch)
     {
         EncodeHead(writer, batch);
-        MessageCodec.EncodeEntries(writer, batch.Entries);
+        EntryListCodec.Encode(writer, batch.Entries);
     }
 
     /// <summary>The bytes of the other encoding, without a copy of the bodies.</summary>
@@ -58,7 +58,7 @@ internal static class FeedCodec
         foreach (Entry entry in batch.Entries)
         {
             int start = heads.Length;
-            MessageCodec.EncodeHead(heads, entry);
+            EntryListCodec.EncodeHead(heads, entry);
             parts.AddRange(heads.Memory[start..], entry.Body);
         }
 
@@ -82,12 +82,12 @@ internal static class FeedCodec
         SourceView view = new(reader.Int64(), new MemberId(reader.UInt64()), reader.Int64(), reader.Int64());
         UInt128 hash = BinaryPrimitives.ReadUInt128LittleEndian(reader.Take(16));
         long previous = reader.Int64();
-        return new FeedBatch(MessageCodec.DecodeEntries(ref reader, previous), hash, view);
+        return new FeedBatch(EntryListCodec.Decode(ref reader, previous), hash, view);
     }
 
     public static void Encode(WireWriter writer, ReadRound round)
     {
-        writer.UInt64(round.Context);
+        writer.UInt64(round.RequestId);
         writer.Bool(round.MayUseLease);
     }
 
@@ -100,7 +100,7 @@ internal static class FeedCodec
 
     public static void Encode(WireWriter writer, ReadResponse response)
     {
-        writer.UInt64(response.Context);
+        writer.UInt64(response.RequestId);
         writer.Int64(response.Index);
     }
 
@@ -120,6 +120,6 @@ internal static class FeedCodec
 internal sealed record Subscription(long After, long LargestWrite, HistoryPosition Position, Ancestry Ancestry);
 
 /// <summary>An observer asks its source for a read index, once for all its reads that wait (R1).</summary>
-/// <param name="Context">Comes back in the response.</param>
+/// <param name="RequestId">Comes back in the response.</param>
 /// <param name="MayUseLease">False for health checks: they must not make the source take a read lease.</param>
-internal readonly record struct ReadRound(ulong Context, bool MayUseLease);
+internal readonly record struct ReadRound(ulong RequestId, bool MayUseLease);

@@ -38,7 +38,7 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
                 break;
             case FrameKind.ReadRequest when ++reads <= MostReads:
                 ReadRound round = FeedCodec.DecodeRound(body);
-                source.Member.ReadIndex(round.MayUseLease, index => Respond(new ReadResponse(round.Context, index)));
+                source.Member.ReadIndex(round.MayUseLease, index => Respond(new ReadResponse(round.RequestId, index)));
                 break;
             case FrameKind.Ping when !body.IsEmpty:
                 WireReader ping = new(body);

@@ -40,7 +40,7 @@ internal sealed class SourceTimeout(long electionTimeout, Func<long> now)
         {
             link.Learn(Math.Max(Interval, longestWait));
             (sampledAt, longestWait) = (at, 0);
-            Current = Math.Min(Math.Max(link.Timeout, alarms.LeastSilence(at)), Longest);
+            Current = Math.Min(Math.Max(link.Timeout, alarms.MinSilence(at)), Longest);
         }
     }
 

@@ -25,7 +25,7 @@ internal sealed class FailureDetector(ReplicaOptions options, RaftCore core, Con
             return;
         }
 
-        if (message.Beat is null)
+        if (message is not (Heartbeat { Plan: not null } or HeartbeatResponse { Report: not null }))
         {
             Heard(now, message.From);
             return;

@@ -86,7 +86,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>A response of the core. It serves no request that came after its round was asked.</summary>
     public void OnResponse(long now, in ReadResponse response, long applied)
     {
-        bool isNewest = response.Context == context;
+        bool isNewest = response.RequestId == context;
         if (response.Index < 0)
         {
             if (isNewest && outstanding)
@@ -98,7 +98,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         }
 
         outstanding &= !isNewest;
-        int served = ServedBy(response.Context);
+        int served = ServedBy(response.RequestId);
         if (served == 0)
         {
             return;

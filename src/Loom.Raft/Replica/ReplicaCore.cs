@@ -213,8 +213,8 @@ internal sealed class ReplicaCore
     {
         switch (one)
         {
-            case PeerMessage { Message.Kind: MessageKind.StateReport } e:
-                exchange.Received(now, e.Message);
+            case PeerMessage { Message: StateReport report }:
+                exchange.Received(now, report);
                 break;
             case PeerMessage e:
                 consensus.Step(now, new MessageReceived(e.Message));

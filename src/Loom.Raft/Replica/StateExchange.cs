@@ -49,9 +49,9 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
     }
 
     /// <summary>Another member's.</summary>
-    public void Received(long now, Message report)
+    public void Received(long now, StateReport report)
     {
-        divergence.Add(now, report.From, report.Index, new UInt128(report.Context, report.Incarnation));
+        divergence.Add(now, report.From, report.Index, report.Hash);
         news = true;
     }
 
@@ -104,17 +104,8 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
         QuarantinedAt = 0;
     }
 
-    private Message Report(MemberId to, long term, StateMark mark) =>
-        new()
-        {
-            Kind = MessageKind.StateReport,
-            From = self,
-            To = to,
-            Term = term,
-            Index = mark.Index,
-            Context = (ulong)(mark.Hash >> 64),
-            Incarnation = (ulong)mark.Hash,
-        };
+    private StateReport Report(MemberId to, long term, StateMark mark) =>
+        new(self, to, term) { Index = mark.Index, Hash = mark.Hash };
 }
 
 /// <summary>The rolling hash at an index (S5).</summary>

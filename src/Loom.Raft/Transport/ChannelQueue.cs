@@ -26,7 +26,7 @@ internal sealed class ChannelQueue(long maxBytes)
                 return false;
             }
             bytes += size;
-            (message is Message { Kind: not MessageKind.Append } ? urgent : ordered).Enqueue(message);
+            (message is Message and not AppendRequest ? urgent : ordered).Enqueue(message);
             return true;
         }
     }
@@ -77,7 +77,7 @@ internal sealed class ChannelQueue(long maxBytes)
     public static int SizeOf(object message) =>
         message switch
         {
-            Message consensus => MessageCodec.SizeOf(consensus),
+            Message consensus => MessageCodec.MaxSizeOf(consensus),
             ForwardMessage forward => ForwardCodec.SizeOf(forward),
             _ => throw new ArgumentException("not a message of a channel", nameof(message)),
         };

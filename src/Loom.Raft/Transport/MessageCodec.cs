@@ -2,163 +2,368 @@ using Loom.Raft.Consensus;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>
-/// One consensus message as the body of a frame:
+/// <summary>Turns a consensus <see cref="Message"/> into the body of a frame, and back. The frame has the version and the checksum.</summary>
+/// <remarks>
 /// <code>
-/// kind u8 | flags u8 (1 reject, 2 transfer, 4 promise, 8 beat) | from u64 | to u64 | term | index | logTerm | commit |
-/// rejectHint | round (i64 each)
-///  | context u64 | incarnation u64 | [promise i64] | [predecessors u64 | silence i64 | round trip i64]
-///  | entries u32 | { term i64 | kind u8 | clusterTime i64 | length u32 | body }*
+/// kind u8 | from u64 | to u64 | term i64 | the fields of the kind, in the order in which Encode writes them
 /// </code>
-/// The entries' indexes follow from the message's: they are consecutive. The frame has version and checksum.
-/// </summary>
+/// A number takes 8 bytes, little-endian, and a bool takes one. An optional part has a bool before it that says whether
+/// it is there. An append ends with its entries (<see cref="EntryListCodec"/>).
+/// </remarks>
 internal static class MessageCodec
 {
-    private const int EntryHeader = 8 + 1 + 8 + 4;
+    /// <summary>The size of the largest message without entries, a periodic heartbeat.</summary>
+    private const int MaxFixedSize = 1 + (3 * 8) + (7 * 8) + 1 + (2 * 8);
 
-    /// <summary>Bytes without entries and optional fields.</summary>
-    public const int FixedSize = 2 + 8 * 10 + 4;
-
-    /// <summary>Exact encoded size: what the channel's queue counts (P5).</summary>
-    public static int SizeOf(Message message)
+    /// <summary>The first byte of a message. Never renumber, because members of two versions talk during an upgrade.</summary>
+    private enum Kind : byte
     {
-        int size = FixedSize + (message.Promise > 0 ? 8 : 0) + (message.Beat is null ? 0 : 3 * 8);
-        for (int i = 0; i < message.Entries.Count; i++)
-        {
-            size += EntryHeader + message.Entries[i].Body.Length;
-        }
-        return size;
+        PreVoteRequest = 1,
+        PreVoteResponse = 2,
+        VoteRequest = 3,
+        VoteResponse = 4,
+        TimeoutNow = 5,
+        AppendRequest = 6,
+        AppendAccepted = 7,
+        AppendRefused = 8,
+        Heartbeat = 9,
+        HeartbeatResponse = 10,
+        SnapshotNeeded = 11,
+        StateReport = 12,
+        ReadIndexRequest = 13,
+        ReadIndexResponse = 14,
+        ReadLeaseRequest = 15,
+        ReadLeaseGrant = 16,
+        ReadLeaseReceipt = 17,
+        ReadLeaseRecall = 18,
+        ReadLeaseRelease = 19,
     }
+
+    /// <summary>Returns an upper bound of the encoded size in bytes, which a channel counts against its queue limit (rule P5).</summary>
+    public static int MaxSizeOf(Message message) =>
+        message is AppendRequest append ? MaxFixedSize + EntryListCodec.SizeOf(append.Entries) : MaxFixedSize;
 
     public static void Encode(WireWriter writer, Message message)
     {
-        writer.Byte((byte)message.Kind);
-        int optional = (message.Promise > 0 ? 4 : 0) | (message.Beat is null ? 0 : 8);
-        writer.Byte((byte)((message.Reject ? 1 : 0) | (message.Transfer ? 2 : 0) | optional));
-        writer.UInt64(message.From.Value);
-        writer.UInt64(message.To.Value);
-        writer.Int64(message.Term);
-        writer.Int64(message.Index);
-        writer.Int64(message.LogTerm);
-        writer.Int64(message.Commit);
-        writer.Int64(message.RejectHint);
-        writer.Int64(message.Round);
-        writer.UInt64(message.Context);
-        writer.UInt64(message.Incarnation);
-        if (message.Promise > 0)
+        switch (message)
         {
-            writer.Int64(message.Promise);
+            case AppendRequest append:
+                WriteHead(writer, Kind.AppendRequest, append);
+                WriteNumbers(writer, append.PreviousIndex, append.PreviousTerm, append.Commit, append.LeaderFlushed);
+                writer.Int64(append.Round);
+                writer.UInt64(append.CounterBits);
+                EntryListCodec.Encode(writer, append.Entries);
+                break;
+            case AppendAccepted accepted:
+                WriteHead(writer, Kind.AppendAccepted, accepted);
+                WriteNumbers(writer, accepted.Match, accepted.Round);
+                break;
+            case AppendRefused refused:
+                WriteHead(writer, Kind.AppendRefused, refused);
+                WriteNumbers(writer, refused.PreviousIndex, refused.HintIndex, refused.HintTerm, refused.Round);
+                break;
+            case Heartbeat heartbeat:
+                EncodeHeartbeat(writer, heartbeat);
+                break;
+            case HeartbeatResponse response:
+                EncodeHeartbeatResponse(writer, response);
+                break;
+            case SnapshotNeeded needed:
+                WriteHead(writer, Kind.SnapshotNeeded, needed);
+                WriteNumbers(writer, needed.MinIndex, needed.MinIndexTerm, needed.Commit);
+                break;
+            case StateReport report:
+                WriteHead(writer, Kind.StateReport, report);
+                writer.Int64(report.Index);
+                writer.UInt64((ulong)(report.Hash >> 64));
+                writer.UInt64((ulong)report.Hash);
+                break;
+            case ReadMessage read:
+                EncodeRead(writer, read);
+                break;
+            default:
+                EncodeElection(writer, message);
+                break;
         }
-        if (message.Beat is { } beat)
-        {
-            writer.UInt64(beat.Predecessors);
-            writer.Int64(beat.Silence);
-            writer.Int64(beat.RoundTrip);
-        }
-        EncodeEntries(writer, message.Entries);
     }
 
-    public static void EncodeEntries(WireWriter writer, IReadOnlyList<Entry> entries)
-    {
-        writer.UInt32((uint)entries.Count);
-        for (int i = 0; i < entries.Count; i++)
-        {
-            EncodeHead(writer, entries[i]);
-            writer.Bytes(entries[i].Body.Span);
-        }
-    }
-
-    /// <summary>All of an entry that stands before its body.</summary>
-    public static void EncodeHead(WireWriter writer, in Entry entry)
-    {
-        writer.Int64(entry.Term);
-        writer.Byte((byte)entry.Kind);
-        writer.Int64(entry.ClusterTime);
-        writer.UInt32((uint)entry.Body.Length);
-    }
-
-    /// <summary>Decodes; the entries' bodies are copied (<see cref="BodyArrays"/>).</summary>
-    /// <exception cref="WireException">Not a message.</exception>
+    /// <summary>Reads a message. The bodies of entries are copied, so the caller may reuse its buffer.</summary>
+    /// <exception cref="WireException">The bytes are not exactly one message.</exception>
     public static Message Decode(ReadOnlySpan<byte> body)
     {
         WireReader reader = new(body);
-        byte kind = reader.Byte();
-        if (kind is < (byte)MessageKind.PreVote or > (byte)MessageKind.Receipt)
+        Kind kind = (Kind)reader.Byte();
+        MemberId from = new(reader.UInt64());
+        MemberId to = new(reader.UInt64());
+        long term = NotNegative(reader.Int64());
+        Message message = kind switch
         {
-            throw new WireException($"unknown message kind {kind}");
-        }
-        byte flags = reader.Byte();
-        if (flags > 15)
-        {
-            throw new WireException($"unknown message flags {flags}");
-        }
-        Message message = new()
-        {
-            Kind = (MessageKind)kind,
-            Reject = (flags & 1) != 0,
-            Transfer = (flags & 2) != 0,
-            From = new MemberId(reader.UInt64()),
-            To = new MemberId(reader.UInt64()),
-            Term = NotNegative(reader.Int64()),
-            Index = reader.Int64(),
-            LogTerm = reader.Int64(),
-            Commit = reader.Int64(),
-            RejectHint = reader.Int64(),
-            Round = reader.Int64(),
-            Context = reader.UInt64(),
-            Incarnation = reader.UInt64(),
-            Promise = (flags & 4) == 0 ? 0 : Promised(reader.Int64()),
-            Beat =
-                (flags & 8) == 0
-                    ? null
-                    : new(reader.UInt64(), NotNegative(reader.Int64()), NotNegative(reader.Int64())),
+            <= Kind.TimeoutNow => DecodeElection(ref reader, kind, from, to, term),
+            <= Kind.StateReport => DecodeReplication(ref reader, kind, from, to, term),
+            _ => DecodeRead(ref reader, kind, from, to, term),
         };
-        int count = reader.Count(EntryHeader);
-        if (count == 0)
-        {
-            reader.End();
-            return message;
-        }
-        if (message.Kind != MessageKind.Append)
-        {
-            throw new WireException($"{message.Kind} with entries");
-        }
-        return message with { Entries = DecodeEntries(ref reader, count, NotNegative(message.Index)) };
-    }
-
-    /// <summary>The last field of a message.</summary>
-    /// <exception cref="WireException">Not entries.</exception>
-    public static Entry[] DecodeEntries(ref WireReader reader, long previousIndex) =>
-        DecodeEntries(ref reader, reader.Count(EntryHeader), NotNegative(previousIndex));
-
-    private static Entry[] DecodeEntries(ref WireReader reader, int count, long previousIndex)
-    {
-        // The reader has already shown that count entry headers fit in what arrived, so all arrays are bounded by the
-        // frame's own size.
-        Entry[] entries = new Entry[count];
-        BodyArrays bodies = new(reader.Remaining - count * EntryHeader);
-        for (int i = 0; i < count; i++)
-        {
-            long term = NotNegative(reader.Int64());
-            byte kind = reader.Byte();
-            long clusterTime = reader.Int64();
-            entries[i] = new Entry(
-                previousIndex + 1 + i,
-                term,
-                (EntryKind)kind,
-                clusterTime,
-                bodies.Copy(reader.Blob())
-            );
-        }
         reader.End();
-        return entries;
+        return message;
     }
 
-    private static long Promised(long duration) =>
-        duration > 0 && duration <= Model.ClusterSettings.LongestReadLease.Ticks * 100
-            ? duration
-            : throw new WireException($"a promise of {duration} ns");
+    private static void EncodeHeartbeat(WireWriter writer, Heartbeat heartbeat)
+    {
+        WriteHead(writer, Kind.Heartbeat, heartbeat);
+        WriteNumbers(writer, heartbeat.Match, heartbeat.MatchTerm, heartbeat.Commit, heartbeat.LeaderFlushed);
+        writer.Int64(heartbeat.Round);
+        writer.UInt64(heartbeat.MissingBits);
+        writer.Int64(heartbeat.PromiseDuration);
+        writer.Bool(heartbeat.Plan is not null);
+        if (heartbeat.Plan is { } plan)
+        {
+            writer.UInt64(plan.Predecessors);
+            writer.Int64(plan.FalseSilence);
+        }
+    }
+
+    private static void EncodeHeartbeatResponse(WireWriter writer, HeartbeatResponse response)
+    {
+        WriteHead(writer, Kind.HeartbeatResponse, response);
+        writer.Int64(response.Round);
+        writer.Bool(response.LacksState);
+        writer.UInt64(response.ConnectedBits);
+        writer.Int64(response.PromiseDuration);
+        writer.Bool(response.Report is not null);
+        if (response.Report is { } report)
+        {
+            WriteNumbers(writer, report.SuspicionTimeout, report.RoundTrip);
+        }
+    }
+
+    private static void EncodeElection(WireWriter writer, Message message)
+    {
+        switch (message)
+        {
+            case PreVoteRequest request:
+                WriteHead(writer, Kind.PreVoteRequest, request);
+                WriteNumbers(writer, request.LastIndex, request.LastTerm, request.StalledFor);
+                break;
+            case PreVoteResponse response:
+                WriteHead(writer, Kind.PreVoteResponse, response);
+                writer.Bool(response.IsGranted);
+                break;
+            case VoteRequest request:
+                WriteHead(writer, Kind.VoteRequest, request);
+                WriteNumbers(writer, request.LastIndex, request.LastTerm);
+                writer.Bool(request.IsTransfer);
+                break;
+            case VoteResponse response:
+                WriteHead(writer, Kind.VoteResponse, response);
+                WriteNumbers(writer, response.LastIndex, response.LastTerm);
+                writer.Bool(response.IsGranted);
+                break;
+            case TimeoutNow:
+                WriteHead(writer, Kind.TimeoutNow, message);
+                break;
+            default:
+                throw NoEncoding(message);
+        }
+    }
+
+    private static void EncodeRead(WireWriter writer, ReadMessage message)
+    {
+        switch (message)
+        {
+            case ReadIndexRequest request:
+                WriteHead(writer, Kind.ReadIndexRequest, request);
+                writer.UInt64(request.RequestId);
+                break;
+            case ReadIndexResponse response:
+                WriteHead(writer, Kind.ReadIndexResponse, response);
+                writer.UInt64(response.RequestId);
+                writer.Int64(response.ReadIndex);
+                break;
+            case ReadLeaseRequest request:
+                WriteHead(writer, Kind.ReadLeaseRequest, request);
+                WriteNumbers(writer, request.AskedAt, request.Received);
+                break;
+            case ReadLeaseGrant grant:
+                WriteHead(writer, Kind.ReadLeaseGrant, grant);
+                WriteNumbers(writer, grant.AskedAt, grant.Duration, grant.MinReadIndex);
+                break;
+            case ReadLeaseReceipt receipt:
+                WriteHead(writer, Kind.ReadLeaseReceipt, receipt);
+                writer.Int64(receipt.Received);
+                break;
+            case ReadLeaseRecall:
+                WriteHead(writer, Kind.ReadLeaseRecall, message);
+                break;
+            case ReadLeaseRelease release:
+                WriteHead(writer, Kind.ReadLeaseRelease, release);
+                writer.Int64(release.AskedAt);
+                break;
+            default:
+                throw NoEncoding(message);
+        }
+
+        writer.UInt64(message.Incarnation);
+    }
+
+    private static Message DecodeElection(ref WireReader reader, Kind kind, MemberId from, MemberId to, long term) =>
+        kind switch
+        {
+            Kind.PreVoteRequest => new PreVoteRequest(from, to, term)
+            {
+                LastIndex = reader.Int64(),
+                LastTerm = reader.Int64(),
+                StalledFor = reader.Int64(),
+            },
+            Kind.PreVoteResponse => new PreVoteResponse(from, to, term) { IsGranted = reader.Bool() },
+            Kind.VoteRequest => new VoteRequest(from, to, term)
+            {
+                LastIndex = reader.Int64(),
+                LastTerm = reader.Int64(),
+                IsTransfer = reader.Bool(),
+            },
+            Kind.VoteResponse => new VoteResponse(from, to, term)
+            {
+                LastIndex = reader.Int64(),
+                LastTerm = reader.Int64(),
+                IsGranted = reader.Bool(),
+            },
+            Kind.TimeoutNow => new TimeoutNow(from, to, term),
+            _ => throw UnknownKind(kind),
+        };
+
+    private static Message DecodeReplication(ref WireReader reader, Kind kind, MemberId from, MemberId to, long term) =>
+        kind switch
+        {
+            Kind.AppendRequest => DecodeAppend(ref reader, from, to, term),
+            Kind.AppendAccepted => new AppendAccepted(from, to, term)
+            {
+                Match = reader.Int64(),
+                Round = reader.Int64(),
+            },
+            Kind.AppendRefused => new AppendRefused(from, to, term)
+            {
+                PreviousIndex = reader.Int64(),
+                HintIndex = reader.Int64(),
+                HintTerm = reader.Int64(),
+                Round = reader.Int64(),
+            },
+            Kind.Heartbeat => new Heartbeat(from, to, term)
+            {
+                Match = reader.Int64(),
+                MatchTerm = reader.Int64(),
+                Commit = reader.Int64(),
+                LeaderFlushed = reader.Int64(),
+                Round = reader.Int64(),
+                MissingBits = reader.UInt64(),
+                PromiseDuration = PromiseDuration(reader.Int64()),
+                Plan = reader.Bool() ? new FailoverPlan(reader.UInt64(), NotNegative(reader.Int64())) : null,
+            },
+            Kind.HeartbeatResponse => new HeartbeatResponse(from, to, term)
+            {
+                Round = reader.Int64(),
+                LacksState = reader.Bool(),
+                ConnectedBits = reader.UInt64(),
+                PromiseDuration = PromiseDuration(reader.Int64()),
+                Report = reader.Bool()
+                    ? new FailoverReport(NotNegative(reader.Int64()), NotNegative(reader.Int64()))
+                    : null,
+            },
+            Kind.SnapshotNeeded => new SnapshotNeeded(from, to, term)
+            {
+                MinIndex = reader.Int64(),
+                MinIndexTerm = reader.Int64(),
+                Commit = reader.Int64(),
+            },
+            Kind.StateReport => new StateReport(from, to, term)
+            {
+                Index = reader.Int64(),
+                Hash = new UInt128(reader.UInt64(), reader.UInt64()),
+            },
+            _ => throw UnknownKind(kind),
+        };
+
+    private static AppendRequest DecodeAppend(ref WireReader reader, MemberId from, MemberId to, long term)
+    {
+        long previousIndex = reader.Int64();
+        return new AppendRequest(from, to, term)
+        {
+            PreviousIndex = previousIndex,
+            PreviousTerm = reader.Int64(),
+            Commit = reader.Int64(),
+            LeaderFlushed = reader.Int64(),
+            Round = reader.Int64(),
+            CounterBits = reader.UInt64(),
+            Entries = EntryListCodec.Decode(ref reader, previousIndex),
+        };
+    }
+
+    private static ReadMessage DecodeRead(ref WireReader reader, Kind kind, MemberId from, MemberId to, long term) =>
+        kind switch
+        {
+            Kind.ReadIndexRequest => new ReadIndexRequest(from, to, term)
+            {
+                RequestId = reader.UInt64(),
+                Incarnation = reader.UInt64(),
+            },
+            Kind.ReadIndexResponse => new ReadIndexResponse(from, to, term)
+            {
+                RequestId = reader.UInt64(),
+                ReadIndex = reader.Int64(),
+                Incarnation = reader.UInt64(),
+            },
+            Kind.ReadLeaseRequest => new ReadLeaseRequest(from, to, term)
+            {
+                AskedAt = reader.Int64(),
+                Received = reader.Int64(),
+                Incarnation = reader.UInt64(),
+            },
+            Kind.ReadLeaseGrant => new ReadLeaseGrant(from, to, term)
+            {
+                AskedAt = reader.Int64(),
+                Duration = reader.Int64(),
+                MinReadIndex = reader.Int64(),
+                Incarnation = reader.UInt64(),
+            },
+            Kind.ReadLeaseReceipt => new ReadLeaseReceipt(from, to, term)
+            {
+                Received = reader.Int64(),
+                Incarnation = reader.UInt64(),
+            },
+            Kind.ReadLeaseRecall => new ReadLeaseRecall(from, to, term) { Incarnation = reader.UInt64() },
+            Kind.ReadLeaseRelease => new ReadLeaseRelease(from, to, term)
+            {
+                AskedAt = reader.Int64(),
+                Incarnation = reader.UInt64(),
+            },
+            _ => throw UnknownKind(kind),
+        };
+
+    private static void WriteHead(WireWriter writer, Kind kind, Message message)
+    {
+        writer.Byte((byte)kind);
+        writer.UInt64(message.From.Value);
+        writer.UInt64(message.To.Value);
+        writer.Int64(message.Term);
+    }
+
+    private static void WriteNumbers(WireWriter writer, params ReadOnlySpan<long> numbers)
+    {
+        foreach (long number in numbers)
+        {
+            writer.Int64(number);
+        }
+    }
+
+    /// <summary>Refuses a promise that is longer than any read lease, because it would keep this member from voting.</summary>
+    private static long PromiseDuration(long nanoseconds) =>
+        nanoseconds >= 0 && nanoseconds <= Model.ClusterSettings.LongestReadLease.Ticks * 100
+            ? nanoseconds
+            : throw new WireException($"a promise of {nanoseconds} ns");
 
     private static long NotNegative(long value) =>
-        value >= 0 ? value : throw new WireException($"{value} where a term, index or time belongs");
+        value >= 0 ? value : throw new WireException($"{value} where a term or a time belongs");
+
+    private static WireException UnknownKind(Kind kind) => new($"unknown message kind {(byte)kind}");
+
+    private static ArgumentException NoEncoding(Message message) =>
+        new($"{message.GetType().Name} has no encoding", nameof(message));
 }

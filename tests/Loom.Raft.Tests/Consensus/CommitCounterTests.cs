@@ -17,7 +17,7 @@ internal sealed class CommitCounterTests
     private long Commit => node.Core.Commit;
 
     private IEnumerable<(long Term, long Index)> Reports =>
-        sent.Where(m => m.To.Value != 1).Select(m => (m.Term, m.Index));
+        sent.Where(m => m.To.Value != 1).Select(m => (m.Term, ((AppendAccepted)m).Match));
 
     [Test]
     public void The_own_log_counts_once_it_is_flushed()
@@ -90,7 +90,7 @@ internal sealed class CommitCounterTests
     {
         Append(term: 1, Second, NoOp(1, 1));
         Flush();
-        Take(Make(MessageKind.AppendResponse, from: 3, term: 1) with { Index = 1, Reject = true });
+        Take(new AppendRefused(new MemberId(3), node.Id, Term: 1) { PreviousIndex = 1 });
         Report(from: 4, term: 1, match: 1);
         Report(from: 9, term: 1, match: 1);
         Assert.That(Commit, Is.Zero);
@@ -130,7 +130,7 @@ internal sealed class CommitCounterTests
         Report(from: 4, term: 1, match: 1);
         Assert.That(Commit, Is.Zero);
 
-        Take(Make(MessageKind.Heartbeat, from: 1, term: 1) with { Commit = 1 });
+        Take(new Heartbeat(new MemberId(1), node.Id, Term: 1) { Commit = 1 });
         Report(from: 1, term: 1, match: 2);
         Assert.That(Commit, Is.EqualTo(1), "only the old half holds the second entry");
         Report(from: 4, term: 1, match: 2);
@@ -162,20 +162,11 @@ internal sealed class CommitCounterTests
 
     private static Entry NoOp(long index, long term) => new(index, term, EntryKind.NoOp, 0, ReadOnlyMemory<byte>.Empty);
 
-    private Message Make(MessageKind kind, ulong from, long term) =>
-        new()
-        {
-            Kind = kind,
-            From = new MemberId(from),
-            To = node.Id,
-            Term = term,
-        };
-
     private void Append(long term, ulong counters, params Entry[] entries) =>
-        Take(Make(MessageKind.Append, from: 1, term) with { Entries = entries, Context = counters });
+        Take(new AppendRequest(new MemberId(1), node.Id, term) { Entries = entries, CounterBits = counters });
 
     private void Report(ulong from, long term, long match) =>
-        Take(Make(MessageKind.AppendResponse, from, term) with { Index = match });
+        Take(new AppendAccepted(new MemberId(from), node.Id, term) { Match = match });
 
     private void Take(Message message) => node.Step(0, new MessageReceived(message), sent.Add);
 

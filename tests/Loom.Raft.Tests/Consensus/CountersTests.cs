@@ -62,7 +62,7 @@ internal sealed class CountersTests
     {
         Start(roundTrip: 20, "a a c b", goal);
         Step(nodes[sender - 1], new ReadIndexRequested(1));
-        Settle(m => m.Kind != MessageKind.Heartbeat);
+        Settle(m => m is not Heartbeat);
         Assert.That(reads, Has.Count.EqualTo(isQuorum ? 1 : 0));
         Settle(_ => true);
         Assert.That(reads.Single().Index, Is.EqualTo(1));
@@ -106,7 +106,7 @@ internal sealed class CountersTests
     private void ReadWithoutMatches()
     {
         Step(nodes[0], new ReadIndexRequested(1));
-        Settle(m => m.Kind != MessageKind.AppendResponse);
+        Settle(m => m is not (AppendAccepted or AppendRefused));
     }
 
     private void Step(CoreNode node, RaftEvent e) => reads.AddRange(node.Step(now, e, flying.Add).Reads);

@@ -437,8 +437,8 @@ internal sealed class RandomNetwork
         foreach (ReadResponse response in output.Reads)
         {
             Require(
-                reads.Remove((at, node.Life, response.Context), out long mustSee),
-                $"read {response.Context} answered twice"
+                reads.Remove((at, node.Life, response.RequestId), out long mustSee),
+                $"read {response.RequestId} answered twice"
             );
             Require(response.Index < 0 || response.Index >= mustSee, $"stale read: {response.Index} < {mustSee}");
             ReadsAnswered += response.Index >= 0 ? 1 : 0;

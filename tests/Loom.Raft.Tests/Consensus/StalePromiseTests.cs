@@ -48,7 +48,7 @@ internal sealed class StalePromiseTests
 
         // A's match reaches B's base. The appends that would cut its log are slow. C is cut off.
         Step(b, new ReadLeaseWanted(true));
-        Run(b, 6000, m => !Touches(m, c) && m.Kind != MessageKind.Append);
+        Run(b, 6000, m => !Touches(m, c) && m is not AppendRequest);
 
         // B pauses.
         Run(c, 2500, m => !Touches(m, b));

@@ -335,7 +335,7 @@ internal sealed class Transcript
         {
             response.Append(
                 CultureInfo.InvariantCulture,
-                $"{node.Id}: read {read.Context} {(read.Index < 0 ? "ask again" : $"index {read.Index}")}\n"
+                $"{node.Id}: read {read.RequestId} {(read.Index < 0 ? "ask again" : $"index {read.Index}")}\n"
             );
         }
 

@@ -7,29 +7,31 @@ namespace Loom.Raft.Tests.Consensus;
 /// <summary>How transcripts show messages and entries. Terms are written t3, places in the log index/term.</summary>
 internal static class TranscriptFormat
 {
-    public static string Of(Message m)
-    {
-        string head = string.Create(CultureInfo.InvariantCulture, $"{m.From}->{m.To} {m.Kind} t{m.Term}");
-        string verdict = m.Reject ? " refused" : "";
-        return head
-            + verdict
-            + m.Kind switch
-            {
-                MessageKind.PreVote or MessageKind.Vote =>
-                    $" last {m.Index}/{m.LogTerm}{(m.Transfer ? " by transfer" : "")}",
-                MessageKind.Append =>
-                    $" after {m.Index}/{m.LogTerm} [{Of(m.Entries)}] commit {m.Commit} round {m.Round}",
-                MessageKind.AppendResponse when m.Reject => $" {m.Index} hint {m.RejectHint}/{m.LogTerm}",
-                MessageKind.AppendResponse => $" match {m.Index} round {m.Round}",
-                MessageKind.Heartbeat when m.Round == 0 => $" notice commit {m.Commit}",
-                MessageKind.Heartbeat => $" match {m.Index}/{m.LogTerm} commit {m.Commit} round {m.Round}",
-                MessageKind.SnapshotNeeded => $" at {m.Index}/{m.LogTerm} commit {m.Commit}",
-                MessageKind.HeartbeatResponse => $" round {m.Round}",
-                MessageKind.ReadIndex => $" read {m.Context}",
-                MessageKind.ReadIndexResponse => $" read {m.Context} index {m.Index}",
-                _ => "",
-            };
-    }
+    public static string Of(Message message) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{message.From}->{message.To} {message.GetType().Name} t{message.Term}{FieldsOf(message)}"
+        );
+
+    private static string FieldsOf(Message message) =>
+        message switch
+        {
+            VoteRequest { IsTransfer: true } m => $" last {m.LastIndex}/{m.LastTerm} by transfer",
+            CampaignRequest m => $" last {m.LastIndex}/{m.LastTerm}",
+            PreVoteResponse { IsGranted: false } or VoteResponse { IsGranted: false } => " refused",
+            AppendRequest m =>
+                $" after {m.PreviousIndex}/{m.PreviousTerm} [{Of(m.Entries)}] commit {m.Commit} round {m.Round}",
+            AppendRefused m => $" {m.PreviousIndex} hint {m.HintIndex}/{m.HintTerm}",
+            AppendAccepted m => $" match {m.Match} round {m.Round}",
+            Heartbeat { Round: 0 } m => $" notice commit {m.Commit}",
+            Heartbeat m => $" match {m.Match}/{m.MatchTerm} commit {m.Commit} round {m.Round}",
+            SnapshotNeeded m => $" at {m.MinIndex}/{m.MinIndexTerm} commit {m.Commit}",
+            HeartbeatResponse m => $"{(m.LacksState ? " lacks state" : "")} round {m.Round}",
+            ReadIndexRequest m => $" read {m.RequestId}",
+            ReadIndexResponse { ReadIndex: ReadResponse.Refused } m => $" refused read {m.RequestId}",
+            ReadIndexResponse m => $" read {m.RequestId} index {m.ReadIndex}",
+            _ => "",
+        };
 
     public static string Of(IReadOnlyList<Entry> entries)
     {

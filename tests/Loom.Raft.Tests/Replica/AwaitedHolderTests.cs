@@ -106,7 +106,7 @@ public sealed class AwaitedHolderTests
     private void DelayAppends(Func<ReplicaNode, long> milliseconds) =>
         cluster.Lose = (_, to, sent) =>
         {
-            if (sent is not Message { Kind: MessageKind.Append } append)
+            if (sent is not AppendRequest append)
             {
                 return false;
             }

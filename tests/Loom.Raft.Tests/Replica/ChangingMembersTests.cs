@@ -8,9 +8,9 @@ namespace Loom.Raft.Tests.Replica;
 internal sealed class ChangingMembersTests
 {
     /// <summary>The removal moves the dead voter to another position.</summary>
-    [TestCase(MessageKind.Append, TestName = "A follower that lacks the change names the missing voter")]
-    [TestCase(MessageKind.Heartbeat, TestName = "A follower with an older heartbeat names the missing voter")]
-    public void A_follower_names_the_missing_voter(MessageKind lost)
+    [TestCase(typeof(AppendRequest), TestName = "A follower that lacks the change names the missing voter")]
+    [TestCase(typeof(Heartbeat), TestName = "A follower with an older heartbeat names the missing voter")]
+    public void A_follower_names_the_missing_voter(Type lost)
     {
         ReplicaCluster cluster = new(7);
         ReplicaNode leader = cluster.WaitForLeader();
@@ -22,7 +22,7 @@ internal sealed class ChangingMembersTests
 
         Remove(cluster, leader, removed);
         cluster.Until(() => leader.Replica.Core.Configuration.IsJoint);
-        cluster.Lose = (_, to, message) => to == follower.Number && message is Message m && m.Kind == lost;
+        cluster.Lose = (_, to, message) => to == follower.Number && message.GetType() == lost;
         cluster.Run(300);
         Assert.That(leader.Changes.Single().Outcome.Succeeded);
         Assert.That(Missing(follower), Is.EqualTo(new[] { dead.Id }));

@@ -121,8 +121,7 @@ public sealed class LeaseScopeTests
         }
     }
 
-    private void LoseAppends() =>
-        cluster.Lose = (_, to, message) => to == standby.Number && message is Message { Kind: MessageKind.Append };
+    private void LoseAppends() => cluster.Lose = (_, to, message) => to == standby.Number && message is AppendRequest;
 
     private bool Commits(ProposalRequest write)
     {

@@ -136,7 +136,7 @@ public sealed class QuarantineTests
         Func<int, int, object, bool> own = cluster.Lose;
         cluster.Lose = (from, to, message) =>
         {
-            if (to == wrong.Number && message is Message { Kind: MessageKind.StateReport } report)
+            if (to == wrong.Number && message is StateReport report)
             {
                 reports.Add(report);
                 return true;

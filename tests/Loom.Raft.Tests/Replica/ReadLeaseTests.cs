@@ -57,7 +57,7 @@ public sealed class ReadLeaseTests
         Assert.That(TimeOfWrite(), Is.LessThan(10));
         Assert.That(standby.Replica.Lease.Published!.Index, Is.EqualTo(leader.Replica.Core.Commit));
 
-        cluster.Lose = (_, to, message) => to == standby.Number && message is Message { Kind: MessageKind.Append };
+        cluster.Lose = (_, to, message) => to == standby.Number && message is AppendRequest;
         ProposalRequest write = leader.Propose(2);
         cluster.Run(100);
         Assert.That(leader.CompletionOf(write), Is.Null);
@@ -79,7 +79,7 @@ public sealed class ReadLeaseTests
         foreach (int durations in (int[])[10, 20])
         {
             Hold(standby);
-            cluster.Lose = (_, to, message) => to == standby.Number && message is Message { Kind: MessageKind.Append };
+            cluster.Lose = (_, to, message) => to == standby.Number && message is AppendRequest;
             Assert.That(TimeOfWrite(), Is.InRange(Duration / 4, Duration / 2));
             cluster.Lose = (_, _, _) => false;
             long since = Now;
@@ -176,7 +176,7 @@ public sealed class ReadLeaseTests
     {
         Hold(standby);
         long term = leader.Replica.Core.Term;
-        cluster.Lose = (_, _, message) => message is Message { Kind: MessageKind.TimeoutNow };
+        cluster.Lose = (_, _, message) => message is TimeoutNow;
         leader.Handle(new HandOver(cluster.Follower.Id));
         cluster.Run(10);
         Hold(standby);
@@ -190,12 +190,12 @@ public sealed class ReadLeaseTests
         Hold(leader);
         cluster.Lose = (_, _, sent) =>
         {
-            if (sent is Message { Kind: MessageKind.HeartbeatResponse } response)
+            if (sent is HeartbeatResponse response)
             {
                 cluster.Schedule(500 * ReplicaCluster.Millisecond, () => leader.Handle(new PeerMessage(response)));
             }
 
-            return sent is Message { Kind: MessageKind.HeartbeatResponse };
+            return sent is HeartbeatResponse;
         };
         cluster.Run(2 * Duration);
         long left = (leader.Replica.Lease.Published!.Until - cluster.Now) / ReplicaCluster.Millisecond;
@@ -207,15 +207,10 @@ public sealed class ReadLeaseTests
     {
         Hold(standby);
         long until = standby.Replica.Lease.Published!.Until;
-        Message later = new()
-        {
-            Kind = MessageKind.HeartbeatResponse,
-            From = cluster.Follower.Id,
-            To = leader.Id,
-            Term = leader.Replica.Core.Term + 1,
-            Reject = true,
-        };
-        PeerMessage request = new(later with { Kind = MessageKind.Vote, Index = 1000, LogTerm = later.Term - 1 });
+        HeartbeatResponse later = new(cluster.Follower.Id, leader.Id, leader.Replica.Core.Term + 1);
+        PeerMessage request = new(
+            new VoteRequest(later.From, later.To, later.Term) { LastIndex = 1000, LastTerm = later.Term - 1 }
+        );
         cluster.Lose = (_, _, _) => true;
         leader.Handle(new PeerMessage(later));
         cluster.Until(() =>
@@ -230,13 +225,7 @@ public sealed class ReadLeaseTests
     public void A_lease_ends_with_its_term()
     {
         Hold(standby);
-        Message later = new()
-        {
-            Kind = MessageKind.Heartbeat,
-            From = cluster.Follower.Id,
-            To = standby.Id,
-            Term = leader.Replica.Core.Term + 1,
-        };
+        Heartbeat later = new(cluster.Follower.Id, standby.Id, leader.Replica.Core.Term + 1);
         standby.Handle(new PeerMessage(later));
         Assert.That(IsHeld(standby), Is.False);
     }
@@ -245,7 +234,7 @@ public sealed class ReadLeaseTests
     public void A_configuration_commits_only_after_the_lease_of_a_holder_that_misses_the_recall()
     {
         Hold(standby);
-        cluster.Lose = (_, _, message) => message is Message { Kind: MessageKind.ReadLeaseResponse };
+        cluster.Lose = (_, _, message) => message is ReadLeaseGrant or ReadLeaseRecall;
         SetDuration(2 * Duration);
         Assert.That(IsHeld(standby), Is.False);
     }
@@ -273,7 +262,7 @@ public sealed class ReadLeaseTests
     public void A_read_that_waits_for_an_entry_of_a_dead_leader_asks_the_next_one()
     {
         Hold(standby);
-        cluster.Lose = (_, to, message) => to != standby.Number && message is Message { Kind: MessageKind.Append };
+        cluster.Lose = (_, to, message) => to != standby.Number && message is AppendRequest;
         for (int i = 0; i < 5; i++)
         {
             _ = leader.Propose(i);

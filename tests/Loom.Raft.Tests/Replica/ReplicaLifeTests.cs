@@ -42,8 +42,7 @@ public sealed class ReplicaLifeTests
         ReplicaCluster cluster = new(3);
         ReplicaNode leader = cluster.WaitForLeader();
         ReplicaNode node = cluster.Follower;
-        cluster.Lose = (_, _, message) =>
-            message is Message { Kind: MessageKind.ReadIndex or MessageKind.ReadIndexResponse };
+        cluster.Lose = (_, _, message) => message is ReadIndexRequest or ReadIndexResponse;
         Raft.Replica.ReadRequest read = node.Read();
         cluster.Run(300);
         cluster.Lose = (_, _, _) => false;

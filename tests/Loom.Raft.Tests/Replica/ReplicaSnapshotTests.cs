@@ -38,7 +38,7 @@ public sealed class ReplicaSnapshotTests
         cluster.WaitForLeader();
         ReplicaNode writer = cluster.Follower;
         cluster.Settle(writer);
-        cluster.Lose = (_, to, message) => to == writer.Number && message is Message { Kind: MessageKind.Append };
+        cluster.Lose = (_, to, message) => to == writer.Number && message is AppendRequest;
         Raft.Proposals.ProposalRequest request = writer.Propose(5);
         cluster.Until(() => cluster.Leader!.Machine.Seen.Contains(5));
         Away(cluster, writer);
@@ -142,14 +142,10 @@ public sealed class ReplicaSnapshotTests
         {
             away.Handle(
                 new PeerMessage(
-                    new Message
+                    new StateReport(node.Id, away.Id, away.Replica.CaptureStatus().Term)
                     {
-                        Kind = MessageKind.StateReport,
-                        From = node.Id,
-                        To = away.Id,
-                        Term = away.Replica.CaptureStatus().Term,
                         Index = 64,
-                        Context = node == away ? 1UL : 2UL,
+                        Hash = node == away ? 1UL : 2UL,
                     }
                 )
             );

@@ -48,10 +48,10 @@ public sealed class SilenceDetectorTests
     {
         FalseAlarms alarms = new();
         alarms.Add(0, 800);
-        Assert.That(alarms.LeastSilence(0), Is.Zero);
+        Assert.That(alarms.MinSilence(0), Is.Zero);
         alarms.Add(60_000 * Millisecond, 400);
-        Assert.That(alarms.LeastSilence(599_000 * Millisecond), Is.EqualTo(500));
-        Assert.That(alarms.LeastSilence(601_000 * Millisecond), Is.Zero);
+        Assert.That(alarms.MinSilence(599_000 * Millisecond), Is.EqualTo(500));
+        Assert.That(alarms.MinSilence(601_000 * Millisecond), Is.Zero);
     }
 
     /// <summary>Seed 5003750: the bar fell again and again, and the elections never ended.</summary>
@@ -64,13 +64,10 @@ public sealed class SilenceDetectorTests
         for (int second = 1; second < 700; second++)
         {
             alarms.Add(second * 1000 * Millisecond, 40);
-            Assert.That(
-                alarms.LeastSilence(second * 1000 * Millisecond),
-                second < 600 ? Is.EqualTo(500) : Is.AtMost(50)
-            );
+            Assert.That(alarms.MinSilence(second * 1000 * Millisecond), second < 600 ? Is.EqualTo(500) : Is.AtMost(50));
         }
 
-        Assert.That(alarms.LeastSilence(700_000 * Millisecond), Is.EqualTo(50));
+        Assert.That(alarms.MinSilence(700_000 * Millisecond), Is.EqualTo(50));
     }
 
     [TestCase(250, TestName = "An_observer_measures_an_idle_source")]

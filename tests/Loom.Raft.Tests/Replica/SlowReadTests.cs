@@ -16,7 +16,7 @@ public sealed class SlowReadTests
         ReplicaNode follower = cluster.Follower;
         cluster.Lose = (_, _, sent) =>
         {
-            if (sent is not Raft.Consensus.Message { Kind: Raft.Consensus.MessageKind.ReadIndexResponse } response)
+            if (sent is not Raft.Consensus.ReadIndexResponse response)
             {
                 return false;
             }

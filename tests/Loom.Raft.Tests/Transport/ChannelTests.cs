@@ -33,17 +33,11 @@ public sealed class ChannelTests
         }
         pair.East.Send(Append(3, new byte[10]));
         List<Message> got = pair.WestEvents.Take(53);
+        Assert.That(got.OfType<AppendRequest>().Select(m => m.PreviousIndex), Is.EqualTo(new long[] { 1, 2, 3 }));
+        Assert.That(got.OfType<Heartbeat>().Select(m => m.Commit), Is.EqualTo(Enumerable.Range(0, 50)));
+        Assert.That(got[^1], Is.InstanceOf<AppendRequest>(), "heartbeats passed the appends");
         Assert.That(
-            got.Where(m => m.Kind == MessageKind.Append).Select(m => m.Index),
-            Is.EqualTo(new long[] { 1, 2, 3 })
-        );
-        Assert.That(
-            got.Where(m => m.Kind == MessageKind.Heartbeat).Select(m => m.Commit),
-            Is.EqualTo(Enumerable.Range(0, 50))
-        );
-        Assert.That(got[^1].Kind, Is.EqualTo(MessageKind.Append), "heartbeats passed the appends");
-        Assert.That(
-            got.First(m => m.Index == 1 && m.Kind == MessageKind.Append).Entries[0].Body.Span.SequenceEqual(big)
+            got.OfType<AppendRequest>().First(m => m.PreviousIndex == 1).Entries[0].Body.Span.SequenceEqual(big)
         );
         Assert.That(pair.WestEvents.HeardCount, Is.GreaterThan(80), "every chunk is a sign of life (P5)");
     }
@@ -65,14 +59,8 @@ public sealed class ChannelTests
         }
         pair.WestEvents.Open.Set();
         List<Message> got = pair.WestEvents.Take(4000);
-        Assert.That(
-            got.Where(m => m.Kind == MessageKind.Append).Select(m => m.Index),
-            Is.EqualTo(Enumerable.Range(0, 2000))
-        );
-        Assert.That(
-            got.Where(m => m.Kind == MessageKind.Heartbeat).Select(m => m.Commit),
-            Is.EqualTo(Enumerable.Range(0, 2000))
-        );
+        Assert.That(got.OfType<AppendRequest>().Select(m => m.PreviousIndex), Is.EqualTo(Enumerable.Range(0, 2000)));
+        Assert.That(got.OfType<Heartbeat>().Select(m => m.Commit), Is.EqualTo(Enumerable.Range(0, 2000)));
     }
 
     [Test]
@@ -109,7 +97,7 @@ public sealed class ChannelTests
         }
         List<Message> got = pair.WestEvents.Take(20);
         Assert.That((MonotonicClock.Nanoseconds - start) / 1e6, Is.GreaterThan(29.9));
-        Assert.That(got.Select(m => m.Commit), Is.EqualTo(Enumerable.Range(0, 20)));
+        Assert.That(got.Cast<Heartbeat>().Select(m => m.Commit), Is.EqualTo(Enumerable.Range(0, 20)));
         Assert.That(
             () => pair.East.StatusOf(West).Rtt,
             Is.GreaterThan(59).After(60_000, 10),
@@ -341,26 +329,14 @@ public sealed class ChannelTests
         Frame.Seal(writer.Patch(start), kind);
     }
 
-    private static Message Append(long index, byte[] body) =>
-        new()
+    private static AppendRequest Append(long index, byte[] body) =>
+        new(East, West, Term: 1)
         {
-            Kind = MessageKind.Append,
-            From = East,
-            To = West,
-            Term = 1,
-            Index = index,
+            PreviousIndex = index,
             Entries = [new Entry(index + 1, 1, EntryKind.Command, 0, body)],
         };
 
-    private static Message Heartbeat(long commit) =>
-        new()
-        {
-            Kind = MessageKind.Heartbeat,
-            From = East,
-            To = West,
-            Term = 1,
-            Commit = commit,
-        };
+    private static Heartbeat Heartbeat(long commit) => new(East, West, Term: 1) { Commit = commit };
 
     private static Socket Connect(int port)
     {

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using CsCheck;
@@ -13,39 +14,15 @@ public sealed class CodecTests
 {
     private static readonly Gen<byte[]> Body = Gen.Byte.Array[0, 300];
 
-    private static readonly Gen<Message> Messages =
-        from kind in Gen.Byte[1, 12]
-        from ids in Gen.Select(Gen.ULong, Gen.ULong, Gen.ULong, Gen.ULong)
-        from numbers in Gen.Long[0, long.MaxValue / 2].Array[6]
-        from flags in Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool, Gen.Bool)
-        from entries in Gen.Select(Gen.Long[0, 1000], Gen.Byte[1, 4], Gen.Long, Body).Array[0, 6]
-        select new Message
-        {
-            Kind = (MessageKind)kind,
-            From = new MemberId(ids.Item1),
-            To = new MemberId(ids.Item2),
-            Context = ids.Item3,
-            Incarnation = ids.Item4,
-            Term = numbers[0],
-            Index = numbers[1],
-            LogTerm = numbers[2],
-            Commit = numbers[3],
-            RejectHint = numbers[4],
-            Round = numbers[5],
-            Reject = flags.Item1,
-            Transfer = flags.Item2,
-            Promise = flags.Item3 ? 1 + (numbers[5] % 1_000_000_000) : 0,
-            Beat = flags.Item4 ? new Beat(ids.Item3, numbers[2], numbers[3]) : null,
-            Entries =
-                kind == (byte)MessageKind.Append
-                    ?
-                    [
-                        .. entries.Select(
-                            (e, i) => new Entry(numbers[1] + 1 + i, e.Item1, (EntryKind)e.Item2, e.Item3, e.Item4)
-                        ),
-                    ]
-                    : [],
-        };
+    /// <summary>Found by reflection, so that a new kind or a new field cannot be forgotten here and in the codec alike.</summary>
+    private static readonly Type[] Kinds =
+    [
+        .. typeof(Message).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(Message)) && !type.IsAbstract),
+    ];
+
+    private static readonly Gen<Message> Messages = Gen.Select(Gen.OneOfConst(Kinds), Gen.Int, (kind, seed) =>
+        RandomMessage(kind, new Random(seed))
+    );
 
     [Test]
     public void Small_bodies_of_a_large_message_stay_off_the_large_object_heap() =>
@@ -80,7 +57,11 @@ public sealed class CodecTests
             {
                 byte[] bytes = Encoded(message);
                 Message read = MessageCodec.Decode(bytes);
-                Assert.That(bytes, Has.Length.EqualTo(MessageCodec.SizeOf(message)), "the queue counts what is sent");
+                Assert.That(
+                    bytes,
+                    Has.Length.InRange(MessageCodec.MaxSizeOf(message) - 73, MessageCodec.MaxSizeOf(message)),
+                    "the queue counts what is sent, and at most the 73 bytes by which the fixed parts differ"
+                );
                 Assert.That(Describe(read), Is.EqualTo(Describe(message)));
             },
             iter: 2000
@@ -161,18 +142,7 @@ public sealed class CodecTests
     [Test]
     public void Every_flipped_bit_of_a_frame_is_found()
     {
-        byte[] frame = Sealed(
-            Encoded(
-                new Message
-                {
-                    Kind = MessageKind.Heartbeat,
-                    From = new MemberId(1),
-                    To = new MemberId(2),
-                    Term = 3,
-                    Commit = 4,
-                }
-            )
-        );
+        byte[] frame = Sealed(Encoded(new Heartbeat(new MemberId(1), new MemberId(2), Term: 3) { Commit = 4 }));
         Assert.That(Frame.TryRead(frame, out FrameKind kind, out _) && kind == FrameKind.Message);
         for (int bit = 0; bit < frame.Length * 8; bit++)
         {
@@ -188,16 +158,7 @@ public sealed class CodecTests
     public void A_count_that_lies_allocates_nothing()
     {
         WireWriter writer = new();
-        MessageCodec.Encode(
-            writer,
-            new Message
-            {
-                Kind = MessageKind.Append,
-                From = new MemberId(1),
-                To = new MemberId(2),
-                Term = 3,
-            }
-        );
+        MessageCodec.Encode(writer, new AppendRequest(new MemberId(1), new MemberId(2), Term: 3));
         writer.Patch(writer.Length - 4).Fill(0xFF);
         byte[] bytes = [.. writer.Written];
         Assert.That(
@@ -264,10 +225,63 @@ public sealed class CodecTests
         }
     }
 
-    private static string Describe(Message m) =>
-        $"{m with { Entries = [] }} "
-        + string.Join(
-            " ",
-            m.Entries.Select(e => $"{e.Index}/{e.Term}/{e.Kind}/{e.ClusterTime}/{Convert.ToHexString(e.Body.Span)}")
-        );
+    private static Message RandomMessage(Type kind, Random random)
+    {
+        Message message = (Message)Activator.CreateInstance(kind, MemberId.None, MemberId.None, 0L)!;
+        foreach (PropertyInfo field in kind.GetProperties().Where(field => field.Name != nameof(AppendRequest.Entries)))
+        {
+            field.SetValue(message, RandomValue(field, random));
+        }
+
+        if (message is not AppendRequest append)
+        {
+            return message;
+        }
+
+        Entry[] entries = new Entry[random.Next(7)];
+        for (int i = 0; i < entries.Length; i++)
+        {
+            byte[] body = new byte[random.Next(300)];
+            random.NextBytes(body);
+            entries[i] = new Entry(
+                append.PreviousIndex + 1 + i,
+                random.Next(1000),
+                (EntryKind)random.Next(1, 5),
+                random.NextInt64(),
+                body
+            );
+        }
+
+        return append with
+        {
+            Entries = entries,
+        };
+    }
+
+    private static object? RandomValue(PropertyInfo field, Random random)
+    {
+        long number = random.NextInt64(long.MaxValue / 2);
+        ulong bits = (ulong)random.NextInt64(long.MinValue, long.MaxValue);
+        bool coin = random.Next(2) == 0;
+        return field.PropertyType.Name switch
+        {
+            nameof(Int64) when field.Name == nameof(Heartbeat.PromiseDuration) => coin ? number % 1_000_000_000 : 0,
+            nameof(Int64) => number,
+            nameof(UInt64) => bits,
+            nameof(UInt128) => new UInt128(bits, (ulong)number),
+            nameof(Boolean) => coin,
+            nameof(MemberId) => new MemberId(bits),
+            nameof(FailoverPlan) => coin ? new FailoverPlan(bits, number) : null,
+            nameof(FailoverReport) => coin ? new FailoverReport(number, number / 3) : null,
+            _ => throw new ArgumentException($"no random value for {field}", nameof(field)),
+        };
+    }
+
+    private static string Describe(Message message) =>
+        message is AppendRequest append
+            ? $"{append with { Entries = [] }} {string.Join(' ', append.Entries.Select(Describe))}"
+            : message.ToString();
+
+    private static string Describe(Entry e) =>
+        $"{e.Index}/{e.Term}/{e.Kind}/{e.ClusterTime}/{Convert.ToHexString(e.Body.Span)}";
 }

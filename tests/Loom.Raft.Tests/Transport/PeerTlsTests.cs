@@ -61,11 +61,8 @@ public sealed class PeerTlsTests
         }
         east.Transport.Send(Append(1, big));
         List<Message> got = west.Events.Take(101);
-        Assert.That(
-            got.Where(m => m.Kind == MessageKind.Heartbeat).Select(m => m.Commit),
-            Is.EqualTo(Enumerable.Range(0, 100))
-        );
-        Assert.That(got.Single(m => m.Kind == MessageKind.Append).Entries[0].Body.Span.SequenceEqual(big));
+        Assert.That(got.OfType<Heartbeat>().Select(m => m.Commit), Is.EqualTo(Enumerable.Range(0, 100)));
+        Assert.That(got.OfType<AppendRequest>().Single().Entries[0].Body.Span.SequenceEqual(big));
         east.Transport.Send(
             new ForwardProposals(east.Id, west.Id, [new ProposalItem(9, EntryKind.Command, new byte[200_000])])
         );
@@ -469,24 +466,12 @@ public sealed class PeerTlsTests
             () => string.Join('\n', east.Log.Lines.Concat(west.Log.Lines))
         );
 
-    private Message Append(long index, byte[] body) =>
-        new()
+    private AppendRequest Append(long index, byte[] body) =>
+        new(east.Id, west.Id, Term: 1)
         {
-            Kind = MessageKind.Append,
-            From = east.Id,
-            To = west.Id,
-            Term = 1,
-            Index = index,
+            PreviousIndex = index,
             Entries = [new Entry(index + 1, 1, EntryKind.Command, 0, body)],
         };
 
-    private Message Heartbeat(long commit) =>
-        new()
-        {
-            Kind = MessageKind.Heartbeat,
-            From = east.Id,
-            To = west.Id,
-            Term = 1,
-            Commit = commit,
-        };
+    private Heartbeat Heartbeat(long commit) => new(east.Id, west.Id, Term: 1) { Commit = commit };
 }

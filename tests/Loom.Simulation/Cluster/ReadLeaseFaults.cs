@@ -10,15 +10,16 @@ namespace Loom.Simulation.Cluster;
 /// </summary>
 internal sealed class ReadLeaseFaults(SimCluster cluster)
 {
-    private static readonly MessageKind[] Kinds =
+    /// <summary>The kinds of messages that a fault delays together. Pinned seeds depend on their order.</summary>
+    private static readonly Type[][] Kinds =
     [
-        MessageKind.Heartbeat,
-        MessageKind.HeartbeatResponse,
-        MessageKind.Append,
-        MessageKind.TimeoutNow,
-        MessageKind.ReadLease,
-        MessageKind.ReadLeaseResponse,
-        MessageKind.Receipt,
+        [typeof(Heartbeat)],
+        [typeof(HeartbeatResponse)],
+        [typeof(AppendRequest)],
+        [typeof(TimeoutNow)],
+        [typeof(ReadLeaseRequest)],
+        [typeof(ReadLeaseGrant), typeof(ReadLeaseRecall)],
+        [typeof(ReadLeaseReceipt), typeof(ReadLeaseRelease)],
     ];
 
     private readonly List<Hold> holds = [];
@@ -28,9 +29,9 @@ internal sealed class ReadLeaseFaults(SimCluster cluster)
     {
         _ = holds.RemoveAll(hold => hold.Until <= cluster.Scheduler.Now || cluster.Network.Calm);
         Hold? match = holds.Find(hold =>
-            hold.Kind == message.Kind
+            hold.Kinds.Contains(message.GetType())
             && (hold.Member == from || hold.Member == to)
-            && (hold.Reject ?? message.Reject) == message.Reject
+            && (hold.News == News.Any || hold.News == NewsOf(message))
         );
         return match?.Delay ?? 0;
     }
@@ -44,14 +45,14 @@ internal sealed class ReadLeaseFaults(SimCluster cluster)
             Hold hold = new(
                 random.Pick(Kinds),
                 random.Chance(0.7) ? chosen.Number : Leader?.Number ?? chosen.Number,
-                random.Pick<bool?>([null, true, false]),
+                random.Pick([News.Any, News.Bad, News.Good]),
                 random.Chance(0.5) ? random.Between(0, duration / 2) : random.Between(duration / 2, 3 * duration),
                 cluster.Scheduler.Now + random.Between(duration / 4, 3 * duration)
             );
             cluster.Trace.Add(
                 hold.Member,
                 "has its messages {0} held up for {1} ms",
-                (int)hold.Kind,
+                Array.IndexOf(Kinds, hold.Kinds),
                 hold.Delay / Ns.Millisecond
             );
             holds.Add(hold);
@@ -113,5 +114,22 @@ internal sealed class ReadLeaseFaults(SimCluster cluster)
         }
     }
 
-    private sealed record Hold(MessageKind Kind, int Member, bool? Reject, long Delay, long Until);
+    private static News NewsOf(Message message) =>
+        message
+            is ReadLeaseRecall
+                or ReadLeaseRelease
+                or HeartbeatResponse { LacksState: true }
+                or HeartbeatResponse { Round: 0 }
+            ? News.Bad
+            : News.Good;
+
+    /// <summary>Whether a message refuses or ends something. A fault may delay only such messages, or only the others.</summary>
+    private enum News
+    {
+        Any,
+        Good,
+        Bad,
+    }
+
+    private sealed record Hold(Type[] Kinds, int Member, News News, long Delay, long Until);
 }

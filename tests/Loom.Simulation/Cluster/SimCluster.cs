@@ -185,18 +185,18 @@ internal sealed class SimCluster
         }
 
         CheckDirectory(from, message);
-        if (message is { Kind: MessageKind.VoteResponse, Reject: false })
+        if (message is VoteResponse { IsGranted: true })
         {
             CheckPinned(from, Members[to]);
             Checker.ObserveVote(from.Id.Value, message.Term, message.To.Value);
         }
-        else if (message.Kind == MessageKind.Vote)
+        else if (message is VoteRequest)
         {
             Checker.ObserveVote(from.Id.Value, message.Term, from.Id.Value);
         }
 
-        bool onlyConfirmsRound = message is { Kind: MessageKind.HeartbeatResponse, Round: > 0, Promise: 0 };
-        if (message.Kind is not (MessageKind.PreVote or MessageKind.PreVoteResponse) && !onlyConfirmsRound)
+        bool onlyConfirmsRound = message is HeartbeatResponse { Round: > 0, PromiseDuration: 0 };
+        if (message is not (PreVoteRequest or PreVoteResponse) && !onlyConfirmsRound)
         {
             Checker.ObserveSent(from.Number, message.Term);
         }
@@ -221,14 +221,7 @@ internal sealed class SimCluster
                 return;
             }
 
-            Trace.Add(
-                to,
-                "gets message {0} from n{1}: term {2}, index {3}",
-                (int)copy.Kind,
-                from.Number,
-                copy.Term,
-                copy.Index
-            );
+            MessageTrace.Add(Trace, from.Number, to, copy);
             Post(to, new PeerMessage(copy));
         });
     }
@@ -265,7 +258,7 @@ internal sealed class SimCluster
     {
         if (
             !from.IsPastTheGate
-            && message is { Reject: false, Kind: MessageKind.VoteResponse or MessageKind.AppendResponse }
+            && message is VoteResponse { IsGranted: true } or AppendAccepted
             && !directories.TryAdd(from.Id, from.DataIncarnation)
             && directories[from.Id] != from.DataIncarnation
         )

@@ -60,7 +60,7 @@ internal sealed class SimFeedLink : IFeedReader
             case FrameKind.ReadRequest:
                 ReadRound round = FeedCodec.DecodeRound(body.Span);
                 source.ReadIndex(round.MayUseLease, index =>
-                    feed.Send(FrameKind.ReadResponse, new ReadResponse(round.Context, index), FeedCodec.Encode)
+                    feed.Send(FrameKind.ReadResponse, new ReadResponse(round.RequestId, index), FeedCodec.Encode)
                 );
                 break;
         }

@@ -51,15 +51,7 @@ internal sealed class Succession(CoreState state, Replicator replicator, Leaders
 
         foreach (Member removed in before.Members.Where(m => state.Quorum.PositionOf(m.Id) < 0))
         {
-            state.Send(
-                new Message
-                {
-                    Kind = MessageKind.Heartbeat,
-                    From = state.Self,
-                    To = removed.Id,
-                    Term = state.Term,
-                }
-            );
+            state.Send(new Heartbeat(state.Self, removed.Id, state.Term));
         }
     }
 

@@ -22,6 +22,8 @@ internal sealed class FollowerLease(CoreState state)
     /// <summary>The leader may be waiting for this member's receipts.</summary>
     private bool IsAwaited => askedAt > releasedAt;
 
+    private ulong Incarnation => state.Options.Incarnation;
+
     /// <param name="received">Up to here this log equals that of the leader, flushed or not.</param>
     public HeldLease Held(long received)
     {
@@ -31,7 +33,8 @@ internal sealed class FollowerLease(CoreState state)
     /// <summary>A new term. What this member has received says nothing about the leader that granted the lease.</summary>
     public void Forget()
     {
-        (releasedAt, from) = (askedAt, 0);
+        releasedAt = askedAt;
+        from = 0;
         until = Never;
     }
 
@@ -49,7 +52,14 @@ internal sealed class FollowerLease(CoreState state)
         )
         {
             askedAt = state.Now;
-            state.Send(ToLeader(MessageKind.ReadLease) with { Index = received });
+            state.Send(
+                new ReadLeaseRequest(state.Self, state.Leader, state.Term)
+                {
+                    Incarnation = Incarnation,
+                    AskedAt = askedAt,
+                    Received = received,
+                }
+            );
         }
     }
 
@@ -58,45 +68,55 @@ internal sealed class FollowerLease(CoreState state)
     {
         if (IsAwaited)
         {
-            state.Send(ToLeader(MessageKind.Receipt) with { Index = received });
+            state.Send(
+                new ReadLeaseReceipt(state.Self, state.Leader, state.Term)
+                {
+                    Incarnation = Incarnation,
+                    Received = received,
+                }
+            );
         }
     }
 
-    public void OnResponse(Message m)
+    public void OnGrant(ReadLeaseGrant grant)
     {
-        if (m.Incarnation != state.Options.Incarnation)
+        if (grant.Incarnation != Incarnation)
         {
             return;
         }
 
-        long asked = (long)m.Context;
-        if (m.Reject || !state.WantsReadLease)
+        if (!state.WantsReadLease)
         {
             Release();
         }
-        else if (asked > releasedAt)
+        else if (grant.AskedAt > releasedAt)
         {
-            (until, from) = (Math.Max(until, asked + m.RejectHint), Math.Max(from, m.Index));
+            until = Math.Max(until, grant.AskedAt + grant.Duration);
+            from = Math.Max(from, grant.MinReadIndex);
+        }
+    }
+
+    public void OnRecall(ReadLeaseRecall recall)
+    {
+        if (recall.Incarnation == Incarnation)
+        {
+            Release();
         }
     }
 
     private void Release()
     {
-        (until, releasedAt) = (Never, askedAt);
+        until = Never;
+        releasedAt = askedAt;
         if (!state.Leader.IsNone)
         {
-            state.Send(ToLeader(MessageKind.Receipt) with { Reject = true });
+            state.Send(
+                new ReadLeaseRelease(state.Self, state.Leader, state.Term)
+                {
+                    Incarnation = Incarnation,
+                    AskedAt = askedAt,
+                }
+            );
         }
     }
-
-    private Message ToLeader(MessageKind kind) =>
-        new()
-        {
-            Kind = kind,
-            From = state.Self,
-            To = state.Leader,
-            Term = state.Term,
-            Context = (ulong)askedAt,
-            Incarnation = state.Options.Incarnation,
-        };
 }

@@ -86,17 +86,19 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     }
 
     /// <summary>A request that is not granted gets no response. The member asks again at the next heartbeat.</summary>
-    public void OnRequest(Message m, Progress member)
+    public void OnRequest(ReadLeaseRequest request, Progress member)
     {
-        if (state.Inputs.DoubtedClocks.Contains(m.From))
+        if (state.Inputs.DoubtedClocks.Contains(request.From))
         {
             return;
         }
 
         promises.Want();
         long until = UsableUntil;
-        GrantedLease? lease = Find(m.From);
-        bool mayHave = lease is null ? MayHold(member) && KnowsScope(m) : !lease.IsRecalled && IsOwn(lease, m);
+        GrantedLease? lease = Find(request.From);
+        bool mayHave = lease is null
+            ? MayHold(member) && KnowsScope(request)
+            : !lease.IsRecalled && IsOwn(lease, request);
         if (until <= state.Now || !mayHave)
         {
             return;
@@ -110,30 +112,50 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
             }
 
             // What this log holds may commit without the holder. So its reads wait for all of that.
-            lease = new GrantedLease(m.From, m.Incarnation, state.Log.LastIndex);
+            lease = new GrantedLease(request.From, request.Incarnation, state.Log.LastIndex);
             granted.Add(lease);
         }
 
-        lease.AskedAt = Math.Max(lease.AskedAt, (long)m.Context);
+        lease.AskedAt = Math.Max(lease.AskedAt, request.AskedAt);
         lease.EndsAt = Math.Max(lease.EndsAt, state.Now + LeaseMargin.Lengthen(until - state.Now));
-        state.Send(To(lease) with { Context = m.Context, Index = lease.Received, RejectHint = until - state.Now });
+        state.Send(
+            new ReadLeaseGrant(state.Self, lease.Holder, state.Term)
+            {
+                Incarnation = lease.Incarnation,
+                AskedAt = request.AskedAt,
+                Duration = until - state.Now,
+                MinReadIndex = lease.Received,
+            }
+        );
     }
 
-    /// <summary>A receipt, a request, which is a receipt too, or a release.</summary>
-    public void OnReceipt(Message m)
+    /// <summary>Notes how far a holder has received the log. A receipt says that, and so does each renewal.</summary>
+    public void OnReceived(ReadMessage message, long received)
     {
-        if (Find(m.From) is not { } lease || !IsOwn(lease, m))
+        if (Find(message.From) is not { } lease || !IsOwn(lease, message))
         {
             return;
         }
 
-        if (m.Reject && Covers(m, lease))
+        if (!lease.IsRecalled)
+        {
+            lease.Received = Math.Max(lease.Received, received);
+        }
+
+        ForgetReceived();
+    }
+
+    /// <summary>Ends a lease that its holder has given up. The holder may have left the configuration by now (rule G5).</summary>
+    public void OnRelease(ReadLeaseRelease release)
+    {
+        if (Find(release.From) is not { } lease || !IsOwn(lease, release))
+        {
+            return;
+        }
+
+        if (Covers(release, lease))
         {
             granted.Remove(lease);
-        }
-        else if (!m.Reject && !lease.IsRecalled)
-        {
-            lease.Received = Math.Max(lease.Received, m.Index);
         }
 
         ForgetReceived();
@@ -198,9 +220,9 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
     /// for which this leader waits (G9). So its request must show that it has this leader's configuration. It must also
     /// have an entry of this term, because otherwise its log may end with a configuration of a former leader.
     /// </summary>
-    private bool KnowsScope(Message request) =>
+    private bool KnowsScope(ReadLeaseRequest request) =>
         state.Quorum.Configuration.ReadLeaseScope.Length == 0
-        || request.Index >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
+        || request.Received >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
 
     private void ForgetReceived()
     {
@@ -214,15 +236,15 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
         }
     }
 
-    private static bool IsOwn(GrantedLease lease, Message m) => lease.Incarnation == m.Incarnation;
+    private static bool IsOwn(GrantedLease lease, ReadMessage message) => lease.Incarnation == message.Incarnation;
 
     /// <summary>A release that was held up says nothing about a later grant.</summary>
-    private static bool Covers(Message release, GrantedLease lease) => (long)release.Context >= lease.AskedAt;
+    private static bool Covers(ReadLeaseRelease release, GrantedLease lease) => release.AskedAt >= lease.AskedAt;
 
     private void Recall(GrantedLease lease)
     {
         lease.IsRecalled = true;
-        state.Send(To(lease) with { Reject = true });
+        state.Send(new ReadLeaseRecall(state.Self, lease.Holder, state.Term) { Incarnation = lease.Incarnation });
     }
 
     public GrantedLease? Find(MemberId holder)
@@ -237,14 +259,4 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
 
         return null;
     }
-
-    private Message To(GrantedLease lease) =>
-        new()
-        {
-            Kind = MessageKind.ReadLeaseResponse,
-            From = state.Self,
-            To = lease.Holder,
-            Term = state.Term,
-            Incarnation = lease.Incarnation,
-        };
 }

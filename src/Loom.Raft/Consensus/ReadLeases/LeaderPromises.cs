@@ -53,7 +53,7 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
             bool matters = state.Quorum.IsVoter(i) || leases.Find(member.Id) is not null;
             if (matters && member.Id != state.Self && !member.IsMissing)
             {
-                long timeout = Math.Min(member.Report?.Silence ?? long.MaxValue, state.ReadLeaseDuration);
+                long timeout = Math.Min(member.Report?.SuspicionTimeout ?? long.MaxValue, state.ReadLeaseDuration);
                 longest = Math.Max(longest, timeout + Math.Max(interval, 2 * member.CurrentRoundTripNanoseconds));
             }
         }
@@ -93,14 +93,14 @@ internal sealed class LeaderPromises(CoreState state, LeaderLog log, Confirmatio
         quorum is not null && AreWanted && match >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
 
     /// <summary>A member has promised in its response to a round. Its promise began after the round was sent.</summary>
-    public void OnPromise(Message response)
+    public void OnPromise(HeartbeatResponse response)
     {
         (MemberId from, long round) = (response.From, response.Round);
         long age = rounds.Age(round, state.Now);
         // A fast clock ends its promise early (G8).
         if (quorum is not null && round >= firstRound && age >= 0 && !state.Inputs.DoubtedClocks.Contains(from))
         {
-            Note(from, state.Now - age, response.Promise);
+            Note(from, state.Now - age, response.PromiseDuration);
         }
     }
 
