@@ -47,14 +47,14 @@ internal sealed class ErrorsPageTests
     private static string Page()
     {
         StringBuilder text = new(
-            "# Errors\n\nEach error has a code that never changes. `loom explain CODE` shows the same text. Made from `ErrorTable` and `AuthErrorTable` in `Loom.Store/Model`.\n"
+            "# Errors\n\nEach error has a code that never changes. `loom explain CODE` shows the same text. In C#, it is the `Code` of a `LoomException`.\n"
         );
         foreach (LoomError error in LoomError.All)
         {
             (StatusCode status, string words) = EtcdError.Words(error.Code);
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"\n## {error.Name}: {error.Title}\n\n{error.Cause}\n\n**What to do:** {error.Fix}\n\n"
+                $"\n## {error.Name}\n\n**{error.Title}**\n\n{error.Cause}\n\n**What to do:** {error.Fix}\n\n"
             );
             text.Append(
                 CultureInfo.InvariantCulture,
