@@ -18,7 +18,6 @@ internal sealed class JobSampleTests
         LoomStore store = test.Store;
         CancellationToken ct = CancellationToken.None;
 
-        // sample: enqueue
         JobQueue exports = store.Jobs("exports");
 
         await store.CommitAsync(
@@ -29,7 +28,6 @@ internal sealed class JobSampleTests
             },
             ct
         );
-        // end
 
         LoomTestProcess victim = test.StartProcess();
         await using ManualWorker doomed = new JobQueue(victim.Store, "exports").OpenManualWorker();
@@ -39,10 +37,8 @@ internal sealed class JobSampleTests
 
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration["Loom:DataDirectory"] = "unused";
-        // sample: host
         LoomBuilder loom = builder.Services.AddLoom(builder.Configuration.GetSection("Loom"));
         loom.AddJobHandler<Exporter>("exports");
-        // end
         // sample: schedule
         loom.AddJobSchedule("exports", "nightly", "30 2 * * *", new Export("all", Pages: 1));
         // end

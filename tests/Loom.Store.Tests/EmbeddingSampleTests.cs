@@ -1,7 +1,5 @@
-using System.Text;
 using Loom.Jobs;
 using Loom.TestSupport;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -67,46 +65,6 @@ internal sealed class EmbeddingSampleTests
     }
 
     [Test]
-    public async Task A_lock_whose_former_holder_cannot_write()
-    {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        CancellationToken ct = CancellationToken.None;
-
-        // sample: lock
-        LoomLock jobs = new(store, "jobs/cleanup", new LoomLockOptions { TimeToLive = TimeSpan.FromSeconds(15) });
-
-        await using (LockHandle hold = await jobs.AcquireAsync(ct)) // waits its turn; cancelling leaves nothing behind
-        {
-            while (!hold.LostToken.IsCancellationRequested) // LostToken: its lease was not renewed, or its key was deleted
-            {
-                // Not store.PutAsync: this write is applied only while this process holds the lock.
-                await hold.Fenced.PutAsync("cleanup/at", "17", ct);
-                await hold.Fenced.CommitAsync(t => t.Put("cleanup/by", "east1"), ct);
-                break;
-            }
-        } // the next waiter has the lock at once
-        // end
-
-        Assert.That(store.Get("cleanup/by"u8.ToArray()), Is.Not.Null);
-    }
-
-    [Test]
-    public async Task Deleting_a_key_and_a_prefix()
-    {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        CancellationToken ct = CancellationToken.None;
-        await store.PutAsync("team/a"u8.ToArray(), "1"u8.ToArray(), cancellationToken: ct);
-        await store.PutAsync("team/b"u8.ToArray(), "1"u8.ToArray(), cancellationToken: ct);
-
-        // sample: delete
-        bool existed = await store.DeleteAsync("team/a", ct); // one key
-        DeleteResult all = await store.DeleteAsync(KeyRange.Prefix("team/"), ct); // in one revision
-        // end
-
-        Assert.That((existed, all.DeletedCount), Is.EqualTo((true, 1)));
-    }
-
-    [Test]
     public async Task Users_and_calls_on_their_behalf()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _, new LoomOptions { PasswordCost = 4 });
@@ -142,29 +100,7 @@ internal sealed class EmbeddingSampleTests
     }
 
     [Test]
-    public async Task An_election()
-    {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        CancellationToken ct = CancellationToken.None;
-
-        // sample: election
-        LoomElection election = new(store, "jobs/boss");
-        // Waits until this process leads, and publishes a value:
-        await using LockHandle lead = await election.CampaignAsync("east1"u8.ToArray(), ct);
-        ElectionLeader? seen = await election.GetLeaderAsync(cancellationToken: ct); // seen.Leader.Value: "east1"
-        await lead.SetValueAsync("east1, draining"u8.ToArray(), ct); // a new value
-        await foreach (ElectionLeader next in election.ObserveAsync(ct)) // the leader now, and after each change
-        {
-            Console.WriteLine(Encoding.UTF8.GetString(next.KeyValue.Value.Span));
-            break;
-        }
-        // end
-
-        Assert.That(Encoding.UTF8.GetString(seen!.KeyValue.Value.Span), Is.EqualTo("east1"));
-    }
-
-    [Test]
-    public async Task Work_that_one_process_does_at_a_time_configuration_and_health()
+    public async Task Work_that_one_process_does_at_a_time_and_health()
     {
         string directory = Path.Combine(Path.GetTempPath(), "loom-sample-" + Guid.NewGuid().ToString("N"));
         CancellationToken ct = CancellationToken.None;
@@ -196,30 +132,6 @@ internal sealed class EmbeddingSampleTests
         {
             Directory.Delete(directory, recursive: true);
         }
-    }
-
-    [Test]
-    public async Task Configuration_that_follows_the_store()
-    {
-        await using LoomStore store = ImmediateNode.OpenStore();
-        await store.PutAsync("config/Logging/Level"u8.ToArray(), "Warning"u8.ToArray());
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        const string directory = "not opened";
-
-        // sample: configuration
-        // A store that is open:
-        IConfigurationRoot configuration = new ConfigurationBuilder().AddLoom(store, "config/").Build();
-        string? level = configuration["Logging:Level"]; // the key config/Logging/Level
-
-        // A store that the host opens: the keys are there before hosted services start.
-        builder
-            .Services.AddLoom(options => options.DataDirectory = directory)
-            .AddConfiguration(builder.Configuration, "config/", options =>
-                options.OnError = fault => Console.Error.WriteLine(fault.Message)
-            );
-        // end
-
-        Assert.That(level, Is.EqualTo("Warning"));
     }
 
     // sample: leader-service-class

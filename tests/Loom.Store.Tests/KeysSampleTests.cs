@@ -1,113 +1,150 @@
 using System.Text;
+using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests;
 
-/// <summary>
-/// The samples of docs/embed/read-write-watch.md, compiled and run on a real store: a cluster of
-/// one on disk, opened twice.
-/// </summary>
+/// <summary>Runs the samples of the guides on opening a store, on plain keys, and on TTL.</summary>
 internal sealed class KeysSampleTests
 {
+    private const string KeysPage = "docs/embed/read-write-watch.md";
+    private const string OpenPage = "docs/embed/open-a-store.md";
+    private const string TtlPage = "docs/embed/ttl.md";
+
+    private static readonly SampleConsole Console = new();
+
     [Test]
     [Category(Tier.Slow)]
-    public async Task The_sample_runs_and_the_state_survives_a_restart()
-    {
-        string directory = Path.Combine(Path.GetTempPath(), "loom-keys-" + Guid.NewGuid().ToString("N"));
-        try
-        {
-            (Revision at, TransactionResult transaction) = await RunAsync(directory);
-            Assert.That((at.Number, transaction.Succeeded, transaction.Revision.Number), Is.EqualTo((2L, true, 3L)));
-
-            await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
-            KeyValue? pair = again.Get("config/rate"u8.ToArray());
-            using (Assert.EnterMultipleScope())
-            {
-                Assert.That(Encoding.UTF8.GetString(pair!.Value.Span), Is.EqualTo("200"));
-                Assert.That(
-                    (pair.CreateRevision.Number, pair.ModRevision.Number, pair.Version),
-                    Is.EqualTo((2L, 3L, 2L))
-                );
-                Assert.That(again.Status.Raft.Role, Is.EqualTo(ReplicaRole.Leader));
-            }
-        }
-        finally
-        {
-            Directory.Delete(directory, recursive: true);
-        }
-    }
-
-    /// <summary>
-    /// A newcomer runs it twice: the transaction must write again, or the watch behind it waits for ever.
-    /// </summary>
-    [Test]
-    [Category(Tier.Slow)]
-    public async Task The_sample_runs_again_on_the_same_directory()
+    public async Task The_state_survives_a_restart()
     {
         string directory = Directory.CreateTempSubdirectory("loom-keys-").FullName;
         try
         {
-            _ = await RunAsync(directory);
-            (_, TransactionResult transaction) = await RunAsync(directory).WaitAsync(TimeSpan.FromSeconds(60));
-            Assert.That(transaction.Succeeded);
+            await RunAsync();
+            await RunAsync();
+            Console.AssertPageShows(OpenPage, "open");
+
+            await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
+            KeyValue pair = again.Get("starts")!;
+            Assert.That((pair.CreateRevision.Number, pair.ModRevision.Number, pair.Version), Is.EqualTo((2L, 3L, 2L)));
+            Assert.That(again.Status.Raft.Role, Is.EqualTo(ReplicaRole.Leader));
         }
         finally
         {
             Directory.Delete(directory, recursive: true);
         }
+
+        async Task RunAsync()
+        {
+            // sample: open
+            // using Loom;
+            await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
+            long starts = await store.IncrementAsync("starts");
+            Console.WriteLine($"start number {starts}");
+            // end
+        }
     }
 
     [Test]
-    public void The_pages_hold_these_very_lines()
+    public async Task The_status_names_the_leader()
     {
+        await using LoomTestStore test = new();
+        LoomStore store = test.Store;
+
+        // sample: status
+        LoomStatus status = store.Status;
+        Console.WriteLine($"{status.Role}, leader: {status.Leader?.Name}, quorum: {status.HasQuorum}");
+        // end
+        Console.AssertPageShows(OpenPage, "status");
     }
 
-    private static async Task<(Revision At, TransactionResult Transaction)> RunAsync(string directory)
+    [Test]
+    public async Task Keys_are_written_read_listed_and_watched()
     {
-        // sample: first
-        await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
+        await using LoomStore store = ImmediateNode.OpenStore();
 
-        string key = "config/rate";
-        Revision at = await store.PutAsync(key, "100");
-
-        string? latest = await store.GetAsync<string>(key); // sees every acknowledged write
-        KeyValue? here = store.Get(key); // this replica, now: the bytes and their revision
+        // sample: keys-first
+        // using Loom;
+        Revision written = await store.PutAsync("config/rate", "100");
+        string? rate = await store.GetAsync<string>("config/rate");
+        Console.WriteLine($"rate is {rate}, written at revision {written}");
         // end
-        TransactionResult transaction = await store.TransactAsync(t =>
-            t.When(Conditions.ModRevision(key) == at).Put(key, "200")
-        );
+        Console.AssertPageShows(KeysPage, "keys-first");
 
-        CancellationToken ct = CancellationToken.None;
+        // sample: keys-consistency
+        string? latest = await store.GetAsync<string>("config/rate"); // sees every acknowledged write
+        string? local = store.Get<string>("config/rate"); // what this replica has now
+        string? mine = await store.GetAsync<string>("config/rate", ReadConsistency.AtLeast(written));
+        // end
+        Assert.That((latest, local, mine), Is.EqualTo(("100", "100", "100")));
 
-        // sample: more
-        KeyValue? mine = await store.GetAsync(key, ReadConsistency.AtLeast(at), ct); // sees at least this write
-        RangeResult all = store.Range(new RangeQuery(KeyRange.Prefix("config/")) { Limit = 100 });
+        // sample: keys-list
+        await store.PutAsync("config/burst", "20");
+        await foreach (LoomRecord<string, string> setting in store.ListAsync<string>("config/"))
+        {
+            Console.WriteLine($"{setting.Key} = {setting.Value}");
+        }
 
-        // A key that is deleted unless its lease is renewed:
-        LeaseGrant lease = await store.Leases.GrantAsync(TimeSpan.FromSeconds(10), ct);
-        await store.PutAsync("workers/7", "here", lease.Id, ct);
-        LeaseRenewal renewal = await store.Leases.KeepAliveAsync(lease.Id, ct); // renewal.Exists: false once it has ended
+        RangeResult bytes = await store.RangeAsync(new RangeQuery(KeyRange.Prefix("config/")) { Limit = 1 });
+        Console.WriteLine($"{bytes.KeyValues.Count} of {bytes.TotalCount} keys, at revision {bytes.Revision}");
+        // end
+        Console.AssertPageShows(KeysPage, "keys-list");
 
-        // Every change from a revision on, in order:
-        await foreach (WatchBatch batch in store.WatchAsync(KeyRange.Prefix("config/"), from: at.Next, ct))
+        // sample: keys-delete
+        bool existed = await store.DeleteAsync("config/burst"); // one key
+        DeleteResult rest = await store.DeleteAsync(KeyRange.Prefix("config/")); // all in one revision
+        // end
+        Assert.That((existed, rest.DeletedCount), Is.EqualTo((true, 1)));
+
+        // sample: keys-watch
+        await foreach (WatchBatch batch in store.WatchAsync(KeyRange.Prefix("config/"), from: written.Next))
         {
             foreach (WatchEvent change in batch.Events)
             {
-                Console.WriteLine(
-                    $"{batch.Revision}: {change.Kind} {Encoding.UTF8.GetString(change.KeyValue.Key.Span)}"
-                );
+                string key = Encoding.UTF8.GetString(change.KeyValue.Key.Span);
+                Console.WriteLine($"revision {change.KeyValue.ModRevision}: {change.Kind} {key}");
             }
 
-            break; // or cancel the token
+            if (batch.Revision >= rest.Revision)
+            {
+                break; // without this, the loop waits for further changes
+            }
         }
         // end
+        Console.AssertPageShows(KeysPage, "keys-watch");
+    }
 
-        Assert.That((renewal.Exists, renewal.Id), Is.EqualTo((true, lease.Id)));
+    [Test]
+    public async Task A_key_expires()
+    {
+        // sample: ttl
+        // using Loom; using Loom.Testing;
+        await using LoomTestStore test = new(); // a store in memory, whose clock we can move
+        LoomStore store = test.Store;
 
-        Assert.That((here!.ModRevision, latest), Is.EqualTo((at, "100")));
-        Assert.That(mine!.ModRevision, Is.EqualTo(transaction.Revision));
-        Assert.That(all.TotalCount, Is.EqualTo(1));
-        return (at, transaction);
+        await store.PutAsync("session/7", "ann", TimeSpan.FromMinutes(20));
+
+        await test.AdvanceAsync(TimeSpan.FromMinutes(19));
+        Console.WriteLine($"exists after 19 minutes: {await store.ExistsAsync("session/7")}");
+        await test.AdvanceAsync(TimeSpan.FromMinutes(6));
+        Console.WriteLine($"exists after 25 minutes: {await store.ExistsAsync("session/7")}");
+        // end
+        Console.AssertPageShows(TtlPage, "ttl");
+
+        // sample: ttl-lease
+        LeaseGrant lease = await store.Leases.GrantAsync(TimeSpan.FromSeconds(10));
+        await store.PutAsync("workers/7", "10.0.1.7", lease.Id);
+
+        await test.AdvanceAsync(TimeSpan.FromSeconds(5));
+        LeaseRenewal inTime = await store.Leases.KeepAliveAsync(lease.Id); // the 10 seconds start again
+        Console.WriteLine($"renewed after 5 seconds: {inTime.Exists}");
+
+        await test.AdvanceAsync(TimeSpan.FromSeconds(30));
+        LeaseRenewal tooLate = await store.Leases.KeepAliveAsync(lease.Id);
+        Console.WriteLine($"renewed after 30 more: {tooLate.Exists}");
+        Console.WriteLine($"the key exists: {await store.ExistsAsync("workers/7")}");
+        // end
+        Console.AssertPageShows(TtlPage, "ttl-lease");
     }
 }

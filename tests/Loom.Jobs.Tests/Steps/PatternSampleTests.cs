@@ -60,9 +60,7 @@ internal sealed class PatternSampleTests
         await using WorkflowHost host = await StartAsync<Teller>(test, world);
         JobQueue jobs = host.Jobs;
 
-        // sample: entity
         await jobs.EnqueueAsync(new Deposit("ann", 500), new JobOptions { OrderKey = "ann" });
-        // end
         await jobs.EnqueueAsync(new Deposit("ann", 1), new JobOptions { OrderKey = "ann" });
         await test.RunJobsAsync(TimeSpan.FromHours(9));
 

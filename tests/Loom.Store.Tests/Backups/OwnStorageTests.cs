@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Loom.TestSupport;
 using NUnit.Framework;
 

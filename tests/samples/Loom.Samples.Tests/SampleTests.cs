@@ -60,7 +60,9 @@ public sealed class SampleTests
         string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embed", file));
         string[] files = Directory.GetFiles(Path.Combine(Folder, name), "*.cs");
         string sample = Unindented(string.Concat(files.Select(File.ReadAllText)));
-        string[] blocks = [.. page.Split("```csharp\n")[1..].Select(block => Unindented(block.Split("```")[0]))];
+
+        // A block that follows a sample's mark, and no empty line, is compared by CodeSamplesTests.
+        string[] blocks = [.. page.Split("\n\n```csharp\n")[1..].Select(block => Unindented(block.Split("```")[0]))];
         Assert.That(blocks, Is.Not.Empty);
         Assert.That(blocks.Where(block => !sample.Contains(block, StringComparison.Ordinal)), Is.Empty);
 
