@@ -78,39 +78,6 @@ internal sealed class JobSampleTests
     }
 
     [Test]
-    public async Task The_sample_of_the_readme_takes_an_apple_and_enqueues_its_mail()
-    {
-        string directory = Directory.CreateTempSubdirectory("loom-readme-").FullName;
-        try
-        {
-            await RunReadmeSampleAsync(directory);
-        }
-        finally
-        {
-            Directory.Delete(directory, recursive: true);
-        }
-    }
-
-    private static async Task RunReadmeSampleAsync(string directory)
-    {
-        // sample: readme
-        await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
-        await store.PutAsync("stock/apple", new Item("apple", Count: 10));
-
-        await store.CommitAsync(async t =>
-        {
-            Item? apple = await t.GetAsync<Item>("stock/apple"); // if it changes before the commit, this runs again
-            t.Put("stock/apple", apple! with { Count = apple.Count - 1 });
-            store.Jobs("mail").Enqueue(t, new Mail("ann@example.com")); // both or neither; a worker in any datacenter sends it
-        });
-        // end
-
-        await using ManualWorker worker = store.Jobs("mail").OpenManualWorker();
-        Assert.That((await worker.NextAsync()).GetPayload<Mail>()!.To, Is.EqualTo("ann@example.com"));
-        Assert.That(store.Get<Item>("stock/apple")!.Count, Is.EqualTo(9));
-    }
-
-    [Test]
     public async Task A_host_with_a_schedule_starts_without_a_quorum_and_stores_it_later()
     {
         await using LoomTestCluster cluster = new();
@@ -148,8 +115,6 @@ internal sealed class JobSampleTests
         Assert.That((builds, test.Store.Get<int>("count")), Is.EqualTo((2, 11)));
         Assert.That((await jobs.InfoAsync(job.Id)).State, Is.EqualTo(JobState.Done));
     }
-
-    private sealed record Item(string Name, int Count);
 
     private sealed record Mail(string To);
 

@@ -36,7 +36,7 @@ internal sealed class EmbeddingSampleTests
     }
 
     [Test]
-    public async Task The_everyday_calls_of_the_readme()
+    public async Task The_calls_at_a_glance()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
 
@@ -154,7 +154,6 @@ internal sealed class EmbeddingSampleTests
 
     private sealed record Mail(string To);
 
-    // sample: declared
     public sealed class Items : LoomMap<int, Item>
     {
         public Items(ILoomStore store)
@@ -163,5 +162,4 @@ internal sealed class EmbeddingSampleTests
         public LoomIndex<string, int, Item> ByName { get; }
     }
 
-    // end
 }

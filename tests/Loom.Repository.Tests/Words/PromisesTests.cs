@@ -9,7 +9,7 @@ public sealed partial class PromisesTests
     private static readonly string Page = Read("docs/contribute/promises.md");
     private static readonly string Protocol = Read("docs/contribute/protocol.md");
 
-    [TestCase("README.md", "Guarantees")]
+    [TestCase("README.md", "Why you can trust it")]
     [TestCase("docs/contribute/architecture.md", "What Loom promises")]
     public void Each_sentence_has_a_row_with_a_test(string file, string heading)
     {

@@ -13,6 +13,7 @@ public sealed class SampleTests
         Directory
             .GetDirectories(Folder)
             .Where(sample => File.Exists(Path.Combine(sample, "Program.cs")))
+            .Where(sample => Path.GetFileName(sample) != "FirstProgram") // It has no servers. FirstProgramTests runs it.
             .Select(sample => Path.GetFileName(sample))
             .Order(StringComparer.Ordinal);
 
