@@ -113,6 +113,7 @@ public sealed class FencedStore : ILoomKeys
 
         Transaction fenced = fence.Around(transaction) with
         {
+            MaxBytes = transaction.MaxBytes,
             History = transaction.History,
             IsGroup = transaction.IsGroup,
             Turn = transaction.Turn,

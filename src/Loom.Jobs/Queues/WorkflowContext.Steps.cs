@@ -126,7 +126,8 @@ public sealed partial class WorkflowContext
     /// </param>
     public Task DelayAsync(string name, TimeSpan delay)
     {
-        JobOptions.CheckWait(delay = NotNegative(delay));
+        delay = NotNegative(delay);
+        JobOptions.CheckWait(delay);
         return Add<NoResult?>(new(JobStepKind.Sleep, name) { Delay = delay });
     }
 

@@ -74,6 +74,17 @@ internal sealed class FencedStoreTests
     }
 
     [Test]
+    public async Task A_transaction_under_a_fence_keeps_its_limit_on_the_response()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        FencedStore fenced = new(store, new FencingToken(0, await store.PutAsync(LockEntry, default), LockEntry));
+        await store.PutAsync(A, new byte[100_000]);
+        Transaction read = new([], [new RangeOperation(new RangeQuery(KeyRange.Single(A)))], []) { MaxBytes = 10_000 };
+
+        Assert.That(async () => await fenced.TransactAsync(read), Throws.TypeOf<ResponseTooLargeException>());
+    }
+
+    [Test]
     public async Task Puts_and_deletes_answer_as_without_a_fence()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
