@@ -5,10 +5,15 @@ using static Loom.Jobs.Analyzers.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers;
 
-/// <summary>Finds the catch blocks of a workflow that catch too much, or never run.</summary>
+/// <summary>
+/// Finds the catch blocks of a workflow that swallow the cancel of its job, or that never run because they expect the
+/// step's own exception.
+/// </summary>
 internal static class CatchRules
 {
-    /// <summary>Returns null if the block is right.</summary>
+    /// <summary>
+    /// Returns the warning for a catch block around calls of the job, or null if the block is correct.
+    /// </summary>
     public static Diagnostic? Check(ICatchClauseOperation clause)
     {
         if (clause.Parent is not ITryOperation attempt || !MayCallJob(attempt.Body))
@@ -33,7 +38,10 @@ internal static class CatchRules
         return mayRun ? null : Diagnostic.Create(Rules.WrongCatch, place, clause.ExceptionType.Name);
     }
 
-    /// <summary>Returns null unless the code reads the inner exception of a step's failure.</summary>
+    /// <summary>
+    /// Returns a warning if the code reads the <c>InnerException</c> of a <c>StepFailedException</c>, which is always
+    /// null. Otherwise it returns null.
+    /// </summary>
     public static Diagnostic? Check(IPropertyReferenceOperation read) =>
         read.Property.Name == "InnerException" && NameOf(read.Instance?.Type) == "Loom.Jobs.StepFailedException"
             ? Diagnostic.Create(Rules.WrongCatch, read.Syntax.GetLocation(), "TException")
@@ -42,7 +50,10 @@ internal static class CatchRules
     private static bool CatchesCancel(ICatchClauseOperation clause) =>
         NameOf(clause.ExceptionType) is "System.OperationCanceledException" or "Loom.Jobs.JobCanceledException";
 
-    /// <summary>Whether the code does anything but call its job, such as parsing a result.</summary>
+    /// <summary>
+    /// Returns whether the code may throw an exception of its own, because it does more than call its job. It may parse
+    /// a result, for example.
+    /// </summary>
     private static bool MayThrowItself(IOperation code) =>
         code switch
         {

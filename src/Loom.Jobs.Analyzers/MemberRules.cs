@@ -4,10 +4,17 @@ using static Loom.Jobs.Analyzers.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers;
 
-/// <summary>Says which rule a call or a property breaks if it stands in a workflow, outside of its steps.</summary>
+/// <summary>Tells which rule a method call or a property breaks if a workflow uses it outside of a step.</summary>
+/// <remarks>
+/// Well-known members of .NET are listed by name. For all other calls, <see cref="HasEffect"/> guesses from their
+/// shape. A guess can be wrong, which is why the rules are warnings and not errors.
+/// </remarks>
 internal static class MemberRules
 {
-    /// <summary>Returns null unless the expression reads the clock or makes a random value.</summary>
+    /// <summary>
+    /// Returns the rule that an expression breaks by reading the clock or making a random value, or null if it does
+    /// neither.
+    /// </summary>
     public static DiagnosticDescriptor? OfValue(IOperation expression)
     {
         DiagnosticDescriptor? rule = expression switch
@@ -19,7 +26,7 @@ internal static class MemberRules
         return Rules.Time.Equals(rule) || Rules.Random.Equals(rule) ? rule : null;
     }
 
-    /// <summary>Returns null if the member is harmless.</summary>
+    /// <summary>Returns the rule that the read of a property breaks, or null if the read is harmless.</summary>
     public static DiagnosticDescriptor? OfProperty(IPropertyReferenceOperation read) =>
         (NameOf(read.Property.ContainingType), read.Property.Name) switch
         {
@@ -33,7 +40,7 @@ internal static class MemberRules
             _ => null,
         };
 
-    /// <summary>Returns null if the call is harmless.</summary>
+    /// <summary>Returns the rule that a call breaks, or null if the call is harmless.</summary>
     public static DiagnosticDescriptor? OfCall(IInvocationOperation call)
     {
         IMethodSymbol method = call.TargetMethod;
@@ -80,6 +87,7 @@ internal static class MemberRules
             _ => null,
         };
 
+    /// <summary>Guesses whether a call does I/O or changes the outside world, so that it belongs in a step.</summary>
     private static bool HasEffect(IInvocationOperation call, IOperation? receiver)
     {
         string type = NameOf(call.TargetMethod.ContainingType);
@@ -88,13 +96,15 @@ internal static class MemberRules
             return true;
         }
 
-        // A method that gets the job, or a delegate, may be a part of the workflow. The run finds out if it is not.
+        // A method that gets the job, or a delegate, may be a part of the workflow. If it is not, the check at run time
+        // finds that out.
         if (PassesJob(call) || call.TargetMethod.MethodKind == MethodKind.DelegateInvoke)
         {
             return false;
         }
 
-        // What the constructor was given is a service. A call of it that gives nothing back can only have an effect.
+        // We take an instance field or a constructor parameter for an injected service. If one of its methods returns
+        // nothing, it can only be called for its effect.
         bool isService =
             SymbolOf(receiver)
             is IFieldSymbol { IsStatic: false }
@@ -120,7 +130,10 @@ internal static class MemberRules
         NameOf((receiver as IConversionOperation)?.Operand.Type ?? receiver?.Type)
         == "Microsoft.Extensions.Logging.ILogger";
 
-    /// <summary>A local variable or a parameter of a helper may hold the job's logger, so only what was injected counts as another.</summary>
+    /// <summary>
+    /// Returns whether a logger may be <c>job.Logger</c>. A local variable or a parameter of a helper method may hold
+    /// that one, so only a logger that was injected counts as another.
+    /// </summary>
     private static bool IsJobsLogger(IOperation logger) =>
         SymbolOf(logger)
             is not (
@@ -129,11 +142,16 @@ internal static class MemberRules
                 or IParameterSymbol { ContainingSymbol: IMethodSymbol { MethodKind: MethodKind.Constructor } }
             );
 
-    /// <summary>A generator with a seed gives the same values in each replay.</summary>
+    /// <summary>
+    /// Returns whether a <c>Random</c> was created with a seed, and so produces the same values in each replay.
+    /// </summary>
     private static bool IsSeeded(IOperation? random) =>
         OriginOf(random) is IObjectCreationOperation { Arguments.Length: > 0 };
 
-    /// <summary>A wait takes its signal only while it is awaited.</summary>
+    /// <summary>
+    /// Returns whether a task is a wait for a signal that the function never awaits. Polling such a task is useless,
+    /// because a wait takes its signal only while it is awaited.
+    /// </summary>
     private static bool IsPolledSignal(IOperation? task) =>
         OriginOf(task) is IInvocationOperation { TargetMethod.Name: "WaitForSignalAsync" }
         && !RootOf(task!)
@@ -142,7 +160,9 @@ internal static class MemberRules
             .SelectMany(one => one.Descendants())
             .Any(one => SymbolEqualityComparer.Default.Equals(SymbolOf(one), SymbolOf(task)));
 
-    /// <summary>The expression that a local variable was declared with, or else the expression itself.</summary>
+    /// <summary>
+    /// Returns the initializer of a local variable, or the expression itself if it is not a local variable.
+    /// </summary>
     private static IOperation? OriginOf(IOperation? value)
     {
         IOperation? made = value is ILocalReferenceOperation { Local: var local }
@@ -156,8 +176,8 @@ internal static class MemberRules
     }
 
     /// <summary>
-    /// Whether a task may have ended by now, so that its result does not block. That is so for a variable once the
-    /// workflow has awaited it or a combination of tasks.
+    /// Returns whether a task may have completed by now, so that reading its result does not block. We assume that for
+    /// a variable once the workflow has awaited it, or any <c>WhenAll</c> or <c>WhenAny</c>.
     /// </summary>
     private static bool WasAwaited(IOperation? task)
     {

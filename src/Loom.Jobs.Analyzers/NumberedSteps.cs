@@ -6,11 +6,15 @@ namespace Loom.Jobs.Analyzers;
 
 /// <summary>
 /// Finds a workflow that names its calls by a number, and takes their items from a collection that a replay may see in
-/// another order. The payload and the result of a step are stored, so their lists keep their order.
+/// another order.
 /// </summary>
+/// <remarks>
+/// The recorded step 3 would then stand for another item. The lists in the payload and in the result of a step are
+/// safe, because they are stored, and so keep their order.
+/// </remarks>
 internal static class NumberedSteps
 {
-    /// <summary>Whether an expression of the workflow gives a collection whose order it does not own.</summary>
+    /// <summary>Returns whether an expression is a collection whose order may differ in a replay.</summary>
     public static bool MayChange(IOperation list)
     {
         if (!IsCollection(list.Type))
@@ -18,7 +22,7 @@ internal static class NumberedSteps
             return false;
         }
 
-        // The order of these rests on hash codes, and those of strings differ in each process.
+        // The order of these collections depends on hash codes, and those of strings differ in each process.
         if (
             list.Type!.Name
             is "ConcurrentDictionary"
@@ -39,7 +43,10 @@ internal static class NumberedSteps
         };
     }
 
-    /// <summary>Whether the function around an operation gives a call of its job a name in which only a number varies.</summary>
+    /// <summary>
+    /// Returns whether the function that contains an operation makes a call on its job with a name in which only a
+    /// number varies.
+    /// </summary>
     public static bool AreAround(IOperation operation) =>
         operation.Parent is { } parent
             ? AreAround(parent)
@@ -68,12 +75,18 @@ internal static class NumberedSteps
         type is { SpecialType: not SpecialType.System_String }
         && type.AllInterfaces.Any(one => one.SpecialType == SpecialType.System_Collections_IEnumerable);
 
-    /// <summary>A static method without arguments can only have read its result somewhere.</summary>
+    /// <summary>
+    /// Returns whether a call is of a method outside of <c>System.*</c> that has no arguments. If that method is
+    /// static, it can only have read its result from somewhere.
+    /// </summary>
     private static bool IsOwnStatic(IInvocationOperation call) =>
         call.Arguments.IsEmpty
         && !NameOf(call.TargetMethod.ContainingType).StartsWith("System.", StringComparison.Ordinal);
 
-    /// <summary>What was injected, or is static. A static array that is read-only is a constant of the code.</summary>
+    /// <summary>
+    /// Returns whether a value comes from outside of the workflow, because it was injected or is static. A static
+    /// read-only array does not count, because it is a constant of the code.
+    /// </summary>
     private static bool IsOutside(IOperation? value) =>
         SymbolOf(value) switch
         {

@@ -3,7 +3,10 @@ using Microsoft.CodeAnalysis;
 
 namespace Loom.Jobs.Analyzers;
 
-/// <summary>What the analyzer reports. docs/reference/analyzers.md explains each rule. Users suppress by id, so keep the ids.</summary>
+/// <summary>
+/// The warnings that the analyzer reports. docs/reference/analyzers.md explains each one. Users suppress them by id, so
+/// never change an id.
+/// </summary>
 internal static class Rules
 {
     public static readonly DiagnosticDescriptor Time = Rule(

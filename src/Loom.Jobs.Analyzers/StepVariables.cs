@@ -5,11 +5,16 @@ using static Loom.Jobs.Analyzers.WorkflowApi;
 
 namespace Loom.Jobs.Analyzers;
 
-/// <summary>Finds the variables that the function of a step sets, and that other code of the workflow reads.</summary>
+/// <summary>
+/// Finds the variables that the function of a step sets, and that other code of the workflow reads. A replay skips that
+/// function, so such a variable would not get its value.
+/// </summary>
 internal static class StepVariables
 {
-    /// <param name="step">The body of the step's function.</param>
-    /// <returns>Each write, with its variable.</returns>
+    /// <summary>
+    /// Returns each write of a step to such a variable, together with the variable. <paramref name="step"/> is the body
+    /// of the step's function.
+    /// </summary>
     public static IEnumerable<(IOperation Write, ISymbol Variable)> SetBy(IOperation step)
     {
         IOperation workflow = step;
@@ -45,7 +50,10 @@ internal static class StepVariables
             _ => null,
         };
 
-    /// <summary>A write to <c>order.Lines[0]</c> changes what the variable <c>order</c> holds.</summary>
+    /// <summary>
+    /// Returns the variable that a write changes, or null if there is none. For example, a write to
+    /// <c>order.Lines[0]</c> changes what the variable <c>order</c> holds.
+    /// </summary>
     private static ISymbol? OwnerOf(IOperation? target) =>
         SymbolOf(target)
         ?? target switch
@@ -55,7 +63,10 @@ internal static class StepVariables
             _ => null,
         };
 
-    /// <summary>An injected service and a static field are the outside world, which a step may change.</summary>
+    /// <summary>
+    /// Returns whether a variable belongs to the workflow, and is declared outside of the step. An injected service and
+    /// a static field do not count: they are the outside world, which a step may change.
+    /// </summary>
     private static bool IsFromOutside(ISymbol variable, IOperation step) =>
         variable switch
         {

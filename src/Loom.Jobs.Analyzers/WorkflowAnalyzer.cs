@@ -8,8 +8,8 @@ using static Loom.Jobs.Analyzers.WorkflowApi;
 namespace Loom.Jobs.Analyzers;
 
 /// <summary>
-/// Finds code in a workflow that compiles and passes a first run, but goes wrong in a replay. It looks only at functions
-/// that have a <c>WorkflowContext</c>, so it is silent on plain handlers and all other code.
+/// Finds code in a workflow that compiles and passes a first run, but goes wrong in a replay. It looks only at
+/// functions that have a <c>WorkflowContext</c>, so it is silent on plain handlers and all other code.
 /// </summary>
 [DiagnosticAnalyzer(LanguageNames.CSharp)]
 public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
@@ -28,7 +28,7 @@ public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
         SemanticModel model = file.SemanticModel;
         SyntaxNode root = model.SyntaxTree.GetRoot(file.CancellationToken);
 
-        // To bind a file costs far more than to read it, and most files have no workflow.
+        // Binding a file costs far more than scanning its tokens, and few files have a workflow.
         if (!root.DescendantTokens().Any(token => token.Text is "WorkflowContext" or "RunWorkflowAsync"))
         {
             return;
@@ -66,7 +66,10 @@ public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
         && model.GetDeclaredSymbol(type) is INamedTypeSymbol owner
         && owner.AllInterfaces.Any(one => NameOf(one) == "Loom.Jobs.IWorkflow");
 
-    /// <summary>A helper that gets the job only for its idempotency key belongs to a step, and is no workflow.</summary>
+    /// <summary>
+    /// Returns whether a function with a <c>WorkflowContext</c> is code of a workflow. A helper method that gets the
+    /// job only for its idempotency key is not, because it belongs to a step.
+    /// </summary>
     private static bool IsWorkflow(IMethodSymbol function, IOperation body) =>
         function.Parameters.Any(parameter => IsContext(parameter.Type))
         && (

@@ -17,18 +17,23 @@ internal static class WorkflowApi
         "ContinueAsNewAsync",
     ];
 
-    /// <summary>The full name of a type, without its type arguments.</summary>
+    /// <summary>Returns the namespace and the name of a type, without its type arguments.</summary>
     public static string NameOf(ITypeSymbol? type) => type is null ? "" : $"{type.ContainingNamespace}.{type.Name}";
 
     public static bool IsContext(ITypeSymbol? type) => NameOf(type) == Context;
 
-    /// <summary>Whether the job records this call, and may leave its worker while it is open.</summary>
+    /// <summary>
+    /// Returns whether an operation is a durable call: one that the job records, and during which the job may leave its
+    /// worker.
+    /// </summary>
     public static bool IsDurableCall(IOperation operation) =>
         operation is IInvocationOperation { TargetMethod: var method }
         && IsContext(method.ContainingType)
         && DurableCalls.Contains(method.Name);
 
-    /// <summary>Whether this code makes a durable call, or hands the job to a method that may make one.</summary>
+    /// <summary>
+    /// Returns whether the code makes a durable call, or passes the job to an async method that may make one.
+    /// </summary>
     public static bool MayCallJob(IOperation code) =>
         code.DescendantsAndSelf()
             .Any(one =>
@@ -37,7 +42,9 @@ internal static class WorkflowApi
 
     public static bool PassesJob(IInvocationOperation call) => call.Arguments.Any(one => IsContext(one.Value.Type));
 
-    /// <summary>The call that this lambda or method group is an argument of, or null if it is none.</summary>
+    /// <summary>
+    /// Returns the call that a lambda or a method group is passed to, or null if it is not an argument.
+    /// </summary>
     public static IInvocationOperation? ReceiverOf(IOperation function)
     {
         IOperation? parent = function.Parent;
@@ -55,7 +62,9 @@ internal static class WorkflowApi
                 or "System.Threading.Tasks.ValueTask"
                 or "System.Collections.Generic.IAsyncEnumerable";
 
-    /// <summary>The variable, parameter, field or property that an expression names, or null for any other expression.</summary>
+    /// <summary>
+    /// Returns the variable, parameter, field or property that an expression names, or null for any other expression.
+    /// </summary>
     public static ISymbol? SymbolOf(IOperation? operation) =>
         operation switch
         {

@@ -8,13 +8,18 @@ using Microsoft.CodeAnalysis.Text;
 
 namespace Loom.Jobs.Analyzers;
 
-/// <summary>Offers the safe form for a finding of <see cref="WorkflowAnalyzer"/>, where there is just one.</summary>
+/// <summary>
+/// Offers a code fix for a warning of <see cref="WorkflowAnalyzer"/> where there is one obvious replacement, such as
+/// <c>job.UtcNow</c> for <c>DateTimeOffset.UtcNow</c>.
+/// </summary>
 [ExportCodeFixProvider(LanguageNames.CSharp), Shared]
 public sealed class WorkflowFixes : CodeFixProvider
 {
     public override ImmutableArray<string> FixableDiagnosticIds => [.. Rules.All.Select(rule => rule.Id)];
 
-    /// <summary>There is none, because each new step or id needs a name that the author should look at.</summary>
+    /// <summary>
+    /// Returns null, so that there is no "fix all". Each new step or id needs a name that the author should review.
+    /// </summary>
     public override FixAllProvider? GetFixAllProvider() => null;
 
     public override async Task RegisterCodeFixesAsync(CodeFixContext context)
@@ -42,6 +47,7 @@ public sealed class WorkflowFixes : CodeFixProvider
         }
     }
 
+    /// <summary>Returns the span to replace and its new text, or null if the warning has no fix.</summary>
     private static (TextSpan Span, string Text)? SafeForm(string rule, SyntaxNode node, string job, SemanticModel model)
     {
         if (node is CatchClauseSyntax { Declaration: var declaration } clause)
@@ -79,7 +85,10 @@ public sealed class WorkflowFixes : CodeFixProvider
         return text is null ? null : (node.Span, text);
     }
 
-    /// <summary>A name in quotes that no other call of the file has: that of the variable or of the method, and a number if need be.</summary>
+    /// <summary>
+    /// Returns a quoted name for a new step or id that the file does not contain yet. It is the name of the variable or
+    /// the method, with a number if that is taken.
+    /// </summary>
     private static string NameFor(SyntaxNode node, ISymbol? member)
     {
         string stem = node.FirstAncestorOrSelf<VariableDeclaratorSyntax>()?.Identifier.Text

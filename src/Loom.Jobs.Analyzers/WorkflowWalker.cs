@@ -7,8 +7,8 @@ using static Loom.Jobs.Analyzers.WorkflowApi;
 namespace Loom.Jobs.Analyzers;
 
 /// <summary>
-/// Visits the code that a replay runs: a workflow, and the functions of the same file that it calls. It leaves out the
-/// functions of steps, which may do anything.
+/// Visits the code that a replay runs, and reports what breaks a rule. That code is a workflow and the functions of the
+/// same file that it calls. The functions of steps may do anything, except set a variable of the workflow.
 /// </summary>
 internal sealed class WorkflowWalker(SemanticModel model, Action<Diagnostic> report, CancellationToken token)
     : OperationWalker
@@ -16,7 +16,10 @@ internal sealed class WorkflowWalker(SemanticModel model, Action<Diagnostic> rep
     private readonly HashSet<SyntaxNode> visited = [];
     private readonly HashSet<SyntaxNode?> numberedFunctions = [];
 
-    /// <summary>A new object of the workflow's class is made for each replay, so its fields get new values too.</summary>
+    /// <summary>
+    /// Checks a constructor or an initializer of a workflow's class for times and random values. Each replay creates a
+    /// new object, so its fields would get other values.
+    /// </summary>
     public void VisitConstruction(IOperation? code)
     {
         foreach (IOperation part in code?.DescendantsAndSelf() ?? [])
@@ -52,7 +55,7 @@ internal sealed class WorkflowWalker(SemanticModel model, Action<Diagnostic> rep
         }
     }
 
-    // It counts only where it is called, because a step may be its only caller.
+    // A local function is visited only where it is called, because a step may be its only caller.
     public override void VisitLocalFunction(ILocalFunctionOperation operation) { }
 
     public override void VisitAnonymousFunction(IAnonymousFunctionOperation operation) =>
@@ -102,7 +105,10 @@ internal sealed class WorkflowWalker(SemanticModel model, Action<Diagnostic> rep
         base.VisitCatchClause(operation);
     }
 
-    /// <summary>A function that is handed to a step is that step. Any other belongs to the workflow if .NET calls it, as LINQ does.</summary>
+    /// <summary>
+    /// Visits a lambda or a method group. One that is passed to a step is that step. Any other belongs to the workflow
+    /// if it makes a durable call, or if .NET calls it, as LINQ does.
+    /// </summary>
     private void VisitArgument(IOperation argument, IOperation? body)
     {
         IMethodSymbol? receiver = ReceiverOf(argument)?.TargetMethod;
@@ -146,7 +152,10 @@ internal sealed class WorkflowWalker(SemanticModel model, Action<Diagnostic> rep
         }
     }
 
-    /// <summary>The rule that a helper in another file of the project breaks, if it reads the clock or makes a random value.</summary>
+    /// <summary>
+    /// Returns the rule that a static helper method in another file of the project breaks by reading the clock or
+    /// making a random value. It returns null if there is none.
+    /// </summary>
     [SuppressMessage(
         "MicrosoftCodeAnalysisPerformance",
         "RS1030",
@@ -178,7 +187,11 @@ internal sealed class WorkflowWalker(SemanticModel model, Action<Diagnostic> rep
         }
     }
 
-    /// <summary>A scope of a logger, a span and a semaphore of the workflow itself hold nothing that another job needs.</summary>
+    /// <summary>
+    /// Reports a <c>using</c> that spans a call of the job, because it is never disposed of if the job is suspended. A
+    /// log scope, a span, and a semaphore or memory stream of the workflow itself are exempt, because they hold nothing
+    /// that another job needs.
+    /// </summary>
     private void ReportLeak(IOperation resource, bool spansCall)
     {
         bool isHarmless = resource
@@ -206,7 +219,7 @@ internal sealed class WorkflowWalker(SemanticModel model, Action<Diagnostic> rep
         }
     }
 
-    /// <summary>Returns null for a method that has no code in this file.</summary>
+    /// <summary>Returns the body of a method, or null if it has no code in this file.</summary>
     private IOperation? BodyOf(IMethodSymbol method) =>
         method.OriginalDefinition.DeclaringSyntaxReferences.FirstOrDefault(one => one.SyntaxTree == model.SyntaxTree)
             is { } declared

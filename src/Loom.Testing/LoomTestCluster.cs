@@ -3,13 +3,13 @@ using Loom.Testing.Cluster;
 namespace Loom.Testing;
 
 /// <summary>
-/// Three members in memory, one in each of the datacenters <c>east</c>, <c>west</c> and <c>south</c>. They run Loom's
-/// consensus and log. The test cuts, kills, restarts and heals them. Safe from any thread.
+/// A cluster of three members in memory, one in each of the datacenters <c>east</c>, <c>west</c> and <c>south</c>. They
+/// run Loom's real consensus and log, and your test can cut, kill, restart and heal them. It is thread-safe.
 /// </summary>
 /// <remarks>
-/// Each fault returns when all members have noticed it, and a quorum has elected its leader. That takes milliseconds,
-/// and does not move <see cref="Time"/>. Each member keeps 1 GiB of writes at most; then it fails, and says so.
-/// A name that is no datacenter causes an <see cref="ArgumentException"/>.
+/// Each call that injects a fault returns when all members have noticed the fault, and a quorum has elected its leader.
+/// That takes milliseconds, and does not move <see cref="Time"/>. Each member can store up to 1 GiB of writes, and then
+/// fails with an error that says so. An unknown name of a datacenter causes an <see cref="ArgumentException"/>.
 /// </remarks>
 public sealed class LoomTestCluster : IAsyncDisposable
 {
@@ -33,7 +33,7 @@ public sealed class LoomTestCluster : IAsyncDisposable
     /// <inheritdoc cref="LoomTestStore.Time"/>
     public TimeProvider Time => cluster.Time;
 
-    /// <summary>The store in a datacenter. After a restart it is a new object.</summary>
+    /// <summary>Returns the store in a datacenter. After a restart, that is a new object.</summary>
     /// <exception cref="InvalidOperationException">The datacenter was killed.</exception>
     public LoomStore this[string datacenter] => cluster.StoreOf(datacenter);
 
@@ -61,16 +61,17 @@ public sealed class LoomTestCluster : IAsyncDisposable
     public void Cut(string datacenter) => cluster.Cut(datacenter);
 
     /// <summary>
-    /// Cuts a datacenter off in the middle of its next write. The write leaves, and no response comes back: its caller gets
-    /// the outcome <c>Unknown</c>. The two others apply it, if they are connected. Renewals of leases do not
-    /// count, nor do writes that are refused before they leave.
+    /// Cuts a datacenter off in the middle of its next write. The write is sent, but no response comes back, so its
+    /// caller gets the outcome <c>Unknown</c>. The other two datacenters apply the write if they are connected.
+    /// Renewals of leases do not trigger the cut, and neither do writes that are refused before they are sent.
     /// </summary>
     /// <exception cref="InvalidOperationException">The datacenter was killed.</exception>
     public void CutDuringNextWrite(string datacenter) => cluster.CutDuringNextWrite(datacenter);
 
     /// <summary>
-    /// Ends the cut of a datacenter, also one that waits for a write. With a quorum, its member has caught up when this
-    /// returns. A killed datacenter stays dead until <see cref="Restart"/>.
+    /// Reconnects a datacenter that was cut off, and cancels a pending <see cref="CutDuringNextWrite"/>. If there is a
+    /// quorum, the datacenter's member has caught up when this returns. A killed datacenter stays dead until
+    /// <see cref="Restart"/>.
     /// </summary>
     /// <param name="datacenter">The datacenter to reconnect. By default all are reconnected.</param>
     public void Heal(string? datacenter = null) => cluster.Heal(datacenter is null ? Datacenters : [datacenter]);
@@ -84,9 +85,10 @@ public sealed class LoomTestCluster : IAsyncDisposable
     public Task KillAsync(string datacenter) => cluster.KillAsync(datacenter);
 
     /// <summary>
-    /// Starts the member of a killed datacenter from its log, and returns its new store. With a quorum, it has caught up.
+    /// Starts the member of a killed datacenter from its log, and returns its new store. If there is a quorum, the
+    /// member has caught up when this returns.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The datacenter runs.</exception>
+    /// <exception cref="InvalidOperationException">The datacenter is running.</exception>
     public LoomStore Restart(string datacenter) => cluster.Restart(datacenter);
 
     /// <summary>Closes all stores, and drops the data.</summary>

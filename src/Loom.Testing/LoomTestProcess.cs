@@ -4,8 +4,8 @@ using Loom.Testing.Clock;
 namespace Loom.Testing;
 
 /// <summary>
-/// One process of your application, as a test store sees it. It shares the data with all others, and it can die or
-/// pause alone. Give its <see cref="Store"/> to the code that holds a lock or a job. Safe from any thread.
+/// One simulated process of your application. It shares the data with all other processes, but your test can kill or
+/// pause it alone. Pass its <see cref="Store"/> to the code that holds a lock or a job. It is thread-safe.
 /// </summary>
 public sealed class LoomTestProcess
 {
@@ -26,10 +26,10 @@ public sealed class LoomTestProcess
     internal StoreReplica Replica { get; }
 
     /// <summary>
-    /// The process dies without giving anything back. Its store refuses all further calls, as a closed store does.
-    /// Its leases, locks and jobs stay until the test moves the clock past their time to live.
+    /// Simulates a crash of this process, which releases nothing. Its store refuses all further calls, as a closed
+    /// store does. Its leases, locks and jobs stay until the test moves the clock past their time to live.
     /// </summary>
-    /// <remarks>Its tasks and open watches go on until they meet an error, or until you cancel them.</remarks>
+    /// <remarks>Its tasks and open watches keep running until they meet an error, or until you cancel them.</remarks>
     public void Kill()
     {
         Replica.TakeBack();
@@ -42,7 +42,9 @@ public sealed class LoomTestProcess
     /// </summary>
     public void Pause() => time.SetPaused(true);
 
-    /// <summary>Ends a pause. Returns when the timers that fell due meanwhile have fired. The clock does not move.</summary>
+    /// <summary>
+    /// Ends a pause. Returns when the timers that fell due meanwhile have fired. The clock does not move.
+    /// </summary>
     public Task ResumeAsync(CancellationToken cancellationToken = default)
     {
         time.SetPaused(false);

@@ -2,15 +2,22 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Loom.Testing;
 
-/// <summary>Puts a test store in the place of the store that an application has added with <c>AddLoom</c> or <c>AddLoomClient</c>.</summary>
+/// <summary>
+/// Puts a test store in the place of the store that an application has added with <c>AddLoom</c> or
+/// <c>AddLoomClient</c>.
+/// </summary>
 public static class LoomTestServiceCollectionExtensions
 {
     /// <summary>
-    /// The host uses the test store, as a process of its own. It opens no directory and no port. Health checks, leader
-    /// services and configuration work as before. When the host stops, the test store stays open with its data.
+    /// Makes the host use a test store, as one process of it. The host opens no directory and no port. Health checks,
+    /// leader services and configuration work as before. When the host stops, the test store stays open with its data.
     /// </summary>
-    /// <param name="services">The services of the host, after <c>AddLoom</c>: for example in <c>ConfigureTestServices</c>.</param>
-    /// <param name="store">Several hosts may share it. Its options count, not those of the host.</param>
+    /// <param name="services">
+    /// The services of the host, after <c>AddLoom</c>, for example in <c>ConfigureTestServices</c>.
+    /// </param>
+    /// <param name="store">
+    /// The test store, which several hosts may share. Its options apply, and not those of the host.
+    /// </param>
     /// <param name="name">The name of a keyed store, or null for the store of <c>AddLoom</c>.</param>
     /// <exception cref="InvalidOperationException"><c>AddLoom</c> was not called before.</exception>
     public static IServiceCollection UseLoomTestStore(
@@ -28,7 +35,7 @@ public static class LoomTestServiceCollectionExtensions
     /// to a <see cref="LoomTestStore"/> or a <see cref="LoomTestCluster"/>.
     /// </summary>
     /// <param name="services">The services of the host, after <c>AddLoom</c>.</param>
-    /// <param name="process">It ends when the host stops, so each host needs its own.</param>
+    /// <param name="process">The simulated process. It ends when the host stops, so each host needs its own.</param>
     /// <param name="name">The name of a keyed store, or null for the store of <c>AddLoom</c>.</param>
     /// <exception cref="InvalidOperationException"><c>AddLoom</c> was not called before.</exception>
     public static IServiceCollection UseLoomTestStore(
@@ -47,7 +54,8 @@ public static class LoomTestServiceCollectionExtensions
             && services.Any(service => service.ServiceType == typeof(ILoomStore) && Equals(service.ServiceKey, name))
         )
         {
-            // AddLoomClient: the last registration counts, so the host makes no client.
+            // The application has called AddLoomClient. The last registration wins, so the host never creates that
+            // client.
             return services.AddKeyedSingleton<ILoomStore>(name, (_, _) => process.Store);
         }
 
@@ -69,7 +77,10 @@ public static class LoomTestServiceCollectionExtensions
         return services.PostConfigure<LoomOptions>(name ?? "", options => options.TestReplica = process.Replica);
     }
 
-    /// <summary>The host makes its services before it opens the store, and they may keep the clock that they find.</summary>
+    /// <summary>
+    /// Makes a store show the test's clock before it is open. The host creates its services before it opens the store,
+    /// and they may keep the clock that they find.
+    /// </summary>
     private static ILoomReplica WithClockOf(LoomTestProcess process, object store)
     {
         (store as LoomStore)?.TimeBeforeOpen = process.Store.Time;

@@ -3,11 +3,12 @@ using Loom.Testing.Cluster;
 namespace Loom.Testing;
 
 /// <summary>
-/// A real store in memory, with a clock that the test moves. It needs no directory and no socket, so tests with a store
-/// each can run in parallel. Safe from any thread.
+/// A real store in memory, with a clock that your test moves. It needs no directory and no socket, so tests that each
+/// have their own store can run in parallel. It is thread-safe.
 /// </summary>
 /// <remarks>
-/// Nothing is durable: disposing of it drops the data. It keeps 1 GiB of writes at most; then it fails, and says so.
+/// Nothing is durable: disposing of the store drops its data. It can store up to 1 GiB of writes, and then fails with
+/// an error that says so.
 /// </remarks>
 public sealed class LoomTestStore : IAsyncDisposable
 {
@@ -15,11 +16,13 @@ public sealed class LoomTestStore : IAsyncDisposable
 
     private readonly MemoryCluster cluster;
 
-    /// <summary>Opens an empty store. It is ready for every call.</summary>
-    /// <param name="options">Limits, compaction and logging; copied. What they say of members, addresses and files is
-    /// ignored. Default null: the defaults of <see cref="LoomOptions"/>.</param>
-    /// <param name="start">What the clock shows at first. Default null: 1 January 2000, 00:00 UTC.</param>
-    /// <exception cref="ArgumentException">An option is out of its bounds; the message names it.</exception>
+    /// <summary>Opens an empty store, which is ready for every call.</summary>
+    /// <param name="options">
+    /// The limits, compaction and logging. They are copied, and the options for members, addresses and files are
+    /// ignored. If this is null, the defaults of <see cref="LoomOptions"/> apply.
+    /// </param>
+    /// <param name="start">The date that the clock shows at first. The default is 1 January 2000, 00:00 UTC.</param>
+    /// <exception cref="ArgumentException">An option is out of its bounds. The message names it.</exception>
     public LoomTestStore(LoomOptions? options = null, DateTimeOffset? start = null)
     {
         cluster = new MemoryCluster([Datacenter], options, start);
@@ -29,12 +32,16 @@ public sealed class LoomTestStore : IAsyncDisposable
     /// <summary>The store. Its <see cref="ILoomStore.Time"/> shows the time of <see cref="Time"/>.</summary>
     public LoomStore Store { get; }
 
-    /// <summary>The test's clock. It stands still, except in <see cref="AdvanceAsync"/>. Its time zone is UTC.</summary>
+    /// <summary>
+    /// The test's clock. It stands still, except in <see cref="AdvanceAsync"/> and <see cref="RunJobsAsync"/>. Its time
+    /// zone is UTC.
+    /// </summary>
     public TimeProvider Time => cluster.Time;
 
     /// <summary>
-    /// True: after each step or undo that it has recorded, a worker drops the job as if it had died. The job is taken over at
-    /// once, and its handler runs again from its first line. That shows code which needs a step and has none. Default false.
+    /// Whether a worker drops its job after each step or undo that it has recorded, as if it had died. The job is taken
+    /// over at once, and its workflow is replayed from the first line. That reveals code which should be in a step and
+    /// is not. The default is false.
     /// </summary>
     public bool KillsWorkerAfterEachStep
     {
@@ -43,27 +50,39 @@ public sealed class LoomTestStore : IAsyncDisposable
     }
 
     /// <summary>
-    /// Moves the clock. Timers fire and leases end on the way, each at its own time. When this returns, every lease that
-    /// is due has ended, and its keys are deleted. Holders of locks, elections and jobs that are alive keep their leases.
+    /// Moves the clock forward. Timers fire and leases expire on the way, each at its own time. When this returns,
+    /// every lease that is due has expired, and its keys are deleted. Live holders of locks, elections and jobs keep
+    /// their leases.
     /// </summary>
-    /// <param name="by">Zero or more; all advances together may reach 200 years.</param>
+    /// <param name="by">How far to move the clock: zero or more. All advances together may reach 200 years.</param>
     /// <param name="cancellationToken">Stops the clock where it is.</param>
-    /// <exception cref="ArgumentOutOfRangeException">The time is negative or too long. The clock has not moved.</exception>
-    /// <exception cref="TimeoutException">The thread of a holder was blocked for a minute of real time.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">
+    /// The time is negative or too long. The clock has not moved.
+    /// </exception>
+    /// <exception cref="TimeoutException">
+    /// The holder of a lease could not renew it, because its thread was blocked for a minute of real time.
+    /// </exception>
     public Task AdvanceAsync(TimeSpan by, CancellationToken cancellationToken = default) =>
         cluster.AdvanceAsync(by, runsJobs: false, cancellationToken);
 
     /// <summary>
-    /// Waits until the workers that run have done all jobs that are due, also those that follow from them. Then it moves
-    /// the clock as <see cref="AdvanceAsync"/> does, and waits for the handlers at each step.
+    /// Waits until the workers that run have done all jobs that are due, also those that follow from them. Then it
+    /// moves the clock as <see cref="AdvanceAsync"/> does, and waits for the handlers at each step.
     /// </summary>
-    /// <param name="advance">Default zero: the clock stands still, and retries that are due later do not run.</param>
+    /// <param name="advance">
+    /// How far to move the clock. With the default of zero, the clock stands still, so retries that are due later do
+    /// not run.
+    /// </param>
     /// <param name="cancellationToken">Stops the clock where it is.</param>
-    /// <exception cref="TimeoutException">A worker was busy for a minute of real time. A handler must not wait for this clock.</exception>
+    /// <exception cref="TimeoutException">
+    /// A worker was busy for a minute of real time. A handler must not wait for this clock.
+    /// </exception>
     public Task RunJobsAsync(TimeSpan advance = default, CancellationToken cancellationToken = default) =>
         cluster.AdvanceAsync(advance, runsJobs: true, cancellationToken);
 
-    /// <summary>Simulates one more process of your application on this store, which the test can kill or pause.</summary>
+    /// <summary>
+    /// Simulates one more process of your application on this store, which the test can kill or pause.
+    /// </summary>
     public LoomTestProcess StartProcess() => cluster.StartProcess(Datacenter);
 
     /// <summary>Closes the store and those of its processes, and drops the data.</summary>

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;
 
-/// <summary>The log lines of workers (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <summary>
+/// The log events of workers, which docs/reference/logging.md lists. Users filter by id, so never change an id.
+/// </summary>
 /// <remarks>The name of a method is the name of its event.</remarks>
 internal static partial class JobLog
 {

@@ -1,6 +1,8 @@
 namespace Loom.Jobs;
 
-/// <summary>Runs around each handler of a host, in the handler's scope. The one that was added first is outermost.</summary>
+/// <summary>
+/// Runs around each handler of a host, in the handler's scope. The one that was added first is outermost.
+/// </summary>
 public interface IJobMiddleware
 {
     /// <summary>

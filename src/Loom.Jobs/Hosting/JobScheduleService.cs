@@ -3,15 +3,20 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;
 
-/// <summary>Stores one schedule when the cluster can take it. The host's start does not wait: servers start in any order.</summary>
+/// <summary>
+/// Stores the schedule of one <c>AddJobSchedule</c> call as soon as the cluster accepts it. The host's start does not
+/// wait for that, because servers start in any order, and the first has no quorum.
+/// </summary>
 internal sealed class JobScheduleService(JobQueue jobs, JobSchedule schedule, ILogger log) : JobService(jobs)
 {
-    /// <summary>A passing fault is logged only from this try on, which comes after about 13 seconds.</summary>
+    /// <summary>A transient error is logged only from this try on, which comes after about 13 seconds.</summary>
     private const int FirstLoggedTry = 8;
 
     private readonly TaskCompletionSource declared = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Completes when the cluster has first taken the schedule, or has kept its own.</summary>
+    /// <summary>
+    /// Completes when the schedule was first stored, or was left as it is because it had been declared before.
+    /// </summary>
     public Task Declared => declared.Task;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -21,7 +26,8 @@ internal sealed class JobScheduleService(JobQueue jobs, JobSchedule schedule, IL
         {
             while (!stoppingToken.IsCancellationRequested)
             {
-                // The next history may be older than this version of the application (H3).
+                // Declare the schedule again when the cluster gets another history, as by a restore. That state may be
+                // older than this version of the application (rule H3).
                 using CancellationTokenSource next = CancellationTokenSource.CreateLinkedTokenSource(
                     stoppingToken,
                     Jobs.History.Ended

@@ -3,7 +3,10 @@ using Microsoft.Extensions.Hosting;
 
 namespace Loom.Jobs;
 
-/// <summary>A service of a queue. It begins on another thread, so a test's clock waits until it has begun.</summary>
+/// <summary>
+/// The base of the hosted services of a queue. A service starts on another thread, so it holds a test's clock back
+/// until it has called <see cref="NoteBegun"/> or has ended.
+/// </summary>
 internal abstract class JobService(JobQueue jobs) : BackgroundService
 {
     private IClockBrake? brake;

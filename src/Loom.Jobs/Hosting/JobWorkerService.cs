@@ -3,7 +3,10 @@ using Microsoft.Extensions.Hosting;
 
 namespace Loom.Jobs;
 
-/// <summary>Runs the worker of one queue for as long as the host runs. A fault of the worker does not end the host.</summary>
+/// <summary>
+/// Runs the worker of one queue for as long as the host runs. If the worker fails, it is restarted after a pause, and
+/// the host keeps running.
+/// </summary>
 internal sealed class JobWorkerService(JobQueue jobs, IServiceProvider services, QueueHandlers handlers)
     : JobService(jobs)
 {
@@ -12,7 +15,10 @@ internal sealed class JobWorkerService(JobQueue jobs, IServiceProvider services,
     private readonly JobWorkerOptions options = handlers.OptionsIn(services);
     private readonly CancellationTokenSource abandon = new();
 
-    /// <summary>When the host's time is over, the jobs are given back while the store is still open.</summary>
+    /// <summary>
+    /// Stops the worker. If the host's shutdown timeout ends first, it abandons the handlers, and returns their jobs to
+    /// the queue while the store is still open.
+    /// </summary>
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
@@ -34,7 +40,8 @@ internal sealed class JobWorkerService(JobQueue jobs, IServiceProvider services,
     {
         await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
 
-        // Services stop one after the other, but all workers drain at once, and before the services of their handlers.
+        // The host stops its services one after the other. With this token, all workers start to drain at once, and
+        // before the services that their handlers use are stopped.
         CancellationToken hostStops = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, hostStops);
         while (!stop.IsCancellationRequested)
@@ -44,7 +51,7 @@ internal sealed class JobWorkerService(JobQueue jobs, IServiceProvider services,
                 Task running = Jobs.RunUntilAsync(HandleAsync, options, stop.Token, abandon.Token);
                 foreach ((string kind, int version) in handlers.Versions.Where(one => one.Value > 1))
                 {
-                    // A job that this misses still runs when its wait ends.
+                    // We can ignore an error, because a job that is not woken here still runs when its wait ends.
                     await Jobs.WakeOlderAsync(kind, version, stop.Token)
                         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }

@@ -10,7 +10,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds queues, handlers and schedules of jobs to a host, after <c>AddLoom</c> or <c>AddLoomClient</c>.</summary>
+/// <summary>
+/// Adds queues, handlers and schedules of jobs to a host, after <c>AddLoom</c> or <c>AddLoomClient</c>.
+/// </summary>
 public static class LoomBuilderJobExtensions
 {
     private const string DefaultQueue = "default";
@@ -181,7 +183,10 @@ public static class LoomBuilderJobExtensions
         );
     }
 
-    /// <summary>The queue of a service key: its name, or <c>STORE/NAME</c> for a keyed store. It knows the host's kinds.</summary>
+    /// <summary>
+    /// Creates the queue for a service key, which is the queue's name, or <c>STORE/NAME</c> for a keyed store. That
+    /// queue knows which kinds the host handles.
+    /// </summary>
     private static JobQueue QueueIn(IServiceProvider provider, string key)
     {
         int slash = key.LastIndexOf('/');
@@ -203,7 +208,10 @@ public static class LoomBuilderJobExtensions
         };
     }
 
-    /// <summary>The payload waits until the host is built: only then the JSON options of the store are known.</summary>
+    /// <summary>
+    /// Adds the hosted service that stores a schedule. The payload is serialized only when the host is built, because
+    /// the store's JSON options are not known before.
+    /// </summary>
     private static LoomBuilder AddSchedule(
         LoomBuilder builder,
         string queue,
@@ -230,7 +238,10 @@ public static class LoomBuilderJobExtensions
         return builder;
     }
 
-    /// <summary>Handlers may be added after the schedule, so only a host that was built can check its kind.</summary>
+    /// <summary>
+    /// Creates the queue for a schedule, and checks the schedule's kind. That is possible only when the host is built,
+    /// because handlers may be added after the schedule.
+    /// </summary>
     private static JobQueue QueueFor(LoomBuilder builder, JobSchedule schedule, IServiceProvider provider, string queue)
     {
         JobQueue jobs = QueueIn(provider, builder.Name, queue);
@@ -265,7 +276,10 @@ public static class LoomBuilderJobExtensions
         }
     }
 
-    /// <summary>The first call for a queue adds its worker.</summary>
+    /// <summary>
+    /// Returns the handlers of a queue, and applies the options of its worker. The first call for a queue also adds
+    /// that worker to the host.
+    /// </summary>
     private static QueueHandlers HandlersOf(LoomBuilder builder, string queue, Action<JobWorkerOptions>? configure)
     {
         LoomBuilder.ThrowIfAsync(configure);
@@ -280,10 +294,8 @@ public static class LoomBuilderJobExtensions
             is not QueueHandlers handlers
         )
         {
-            builder.Services.AddKeyedSingleton(
-                (builder.Name, queue),
-                handlers = new QueueHandlers(queue, builder.Name)
-            );
+            handlers = new QueueHandlers(queue, builder.Name);
+            builder.Services.AddKeyedSingleton((builder.Name, queue), handlers);
             builder.Services.AddSingleton(handlers);
             builder.Services.AddSingleton<IHostedService>(provider => new JobWorkerService(
                 QueueIn(provider, builder.Name, queue),

@@ -18,7 +18,9 @@ internal sealed class QueueHandlers(string queue, string? store = null)
     /// <summary>The version of each workflow, by its kind.</summary>
     public Dictionary<string, int> Versions { get; } = [];
 
-    /// <summary>Each throws if the host could not make a workflow.</summary>
+    /// <summary>
+    /// Checks that run when the host is built. Each throws if the constructor of a workflow needs a scoped service.
+    /// </summary>
     public List<Action> Checks { get; } = [];
 
     public void Add(string kind, Func<IServiceProvider, JobContext, CancellationToken, Task> handler)
@@ -31,7 +33,10 @@ internal sealed class QueueHandlers(string queue, string? store = null)
         }
     }
 
-    /// <summary>The options of the worker in a host that was built.</summary>
+    /// <summary>
+    /// Runs the <see cref="Checks"/>, and returns the options for the worker. It adds the kinds, the host's logging,
+    /// and the <c>OnDeadAsync</c> of each middleware.
+    /// </summary>
     public JobWorkerOptions OptionsIn(IServiceProvider services)
     {
         Checks.ForEach(check => check());
@@ -53,6 +58,7 @@ internal sealed class QueueHandlers(string queue, string? store = null)
         return options;
     }
 
+    /// <summary>Runs the handler for a job's kind, inside all middlewares and in a new scope of services.</summary>
     public async Task RunAsync(IServiceProvider services, JobContext job, CancellationToken token)
     {
         AsyncServiceScope scope = services.CreateAsyncScope();

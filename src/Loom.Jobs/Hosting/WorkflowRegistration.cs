@@ -25,7 +25,7 @@ internal static class WorkflowRegistration
         handlers.Checks.Add(() => RequireNoScopedService(services, typeof(THandler), typeof(THandler), []));
         handlers.Add(kind, (_, job, _) =>
         {
-            // A new object for each replay, so that its fields begin as they did in the first.
+            // Each replay gets a new object, so that its fields start with the same values as in the first run.
             IServiceProvider root = job.Services!;
             Task RunAsync(WorkflowContext context) =>
                 ((IWorkflow<TJob>)ActivatorUtilities.CreateInstance<THandler>(root)!).RunAsync(
@@ -36,7 +36,10 @@ internal static class WorkflowRegistration
         });
     }
 
-    /// <summary>Steps that run side by side would share it, and a DbContext would then save the rows of one twice.</summary>
+    /// <summary>
+    /// Throws if a workflow's constructor needs a scoped service, directly or through transient ones. Parallel steps
+    /// would share that service, and a <c>DbContext</c> would then save the rows of one step twice.
+    /// </summary>
     private static void RequireNoScopedService(
         IServiceCollection services,
         Type workflow,

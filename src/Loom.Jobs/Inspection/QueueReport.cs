@@ -1,9 +1,11 @@
 namespace Loom.Jobs;
 
-/// <summary>A queue of jobs on one replica. Fields are only added, as in <c>MemberReport</c>.</summary>
+/// <summary>
+/// The counts and the health of one queue, as one replica sees them. Only add fields to it, as in <c>MemberReport</c>.
+/// </summary>
 internal sealed record QueueReport
 {
-    /// <summary>After so many seconds, a queue that stands still is worth a warning.</summary>
+    /// <summary>After how many seconds a stalled queue is worth a warning.</summary>
     public const int StalledTooLong = 300;
 
     public string Name { get; set; } = "";
@@ -22,6 +24,9 @@ internal sealed record QueueReport
 
     public int? Limit { get; set; }
 
-    /// <summary>How long a job has been due while none runs. 0: a job runs, none is due, or the queue is paused.</summary>
+    /// <summary>
+    /// For how many seconds a job has been due while no job runs. It is 0 if a job runs, if none is due, or if the
+    /// queue is paused or has a rate limit.
+    /// </summary>
     public double StalledSeconds { get; set; }
 }

@@ -1,16 +1,21 @@
 namespace Loom.Jobs;
 
-/// <summary>The queues on one replica, for the dashboard, the metrics and the doctor. It needs no quorum, and its work is bounded.</summary>
+/// <summary>
+/// Summarizes the queues for the dashboard, the metrics and the doctor. It reads only the local replica, so it works
+/// without a quorum, and it reads a bounded number of keys.
+/// </summary>
 internal static class QueueSurvey
 {
     public const int MostQueues = 50;
 
-    // So many open jobs, and so many timers, are read to find a job that is due.
+    // How many ready jobs, and how many timers, are read to find a job that is due.
     private const int Sample = 20;
 
     public static TransactionRunner Local(ILoomStore store) => JobReads.RunnerOf(store, ReadConsistency.Local);
 
-    /// <summary>As <c>JobQueue.ListNamesAsync</c>, but with a bound.</summary>
+    /// <summary>
+    /// Returns the names of the first <see cref="MostQueues"/> queues, and whether there may be more.
+    /// </summary>
     public static (List<string> Names, bool More) NamesOf(ILoomLocalStore store)
     {
         List<string> names = [];
@@ -32,7 +37,10 @@ internal static class QueueSurvey
         return (names, false);
     }
 
-    /// <summary>The first <see cref="MostQueues"/> queues by name. Empty while the replica cannot be read.</summary>
+    /// <summary>
+    /// Returns reports on the first <see cref="MostQueues"/> queues by name. The list is empty while the replica cannot
+    /// be read.
+    /// </summary>
     public static async Task<List<QueueReport>> OfAllAsync(ILoomLocalStore store, CancellationToken token)
     {
         List<QueueReport> queues = [];
@@ -47,7 +55,7 @@ internal static class QueueSurvey
         }
         catch (LoomException)
         {
-            // The other metrics and findings say why, and must still be given.
+            // The other metrics and findings say why the replica cannot be read, so this error must not suppress them.
             return [];
         }
     }
@@ -70,7 +78,10 @@ internal static class QueueSurvey
         };
     }
 
-    /// <summary>In seconds. Without a worker no timer fires, so a job that is due may still be parked.</summary>
+    /// <summary>
+    /// Returns for how many seconds the longest waiting job of a sample has been due. The sample includes jobs in
+    /// <see cref="JobKeys.Parked"/>, because without a worker no timer fires, and a due job stays there.
+    /// </summary>
     private static double LongestDue(ILoomLocalStore store, JobKeys keys)
     {
         DateTimeOffset now = store.Time.GetUtcNow();
@@ -88,7 +99,8 @@ internal static class QueueSurvey
                 .Select(pair => JobRecord.Read(pair.Value)),
         ];
 
-        // No worker may take a job while an earlier one of its order waits. One that has run is the first.
+        // A job that waits behind an earlier one of its order key is not stalled. A job that has already run is the
+        // first of its order key.
         HashSet<string?> heldUp = [.. records.Where(record => record.DueAt > now).Select(record => record.OrderKey)];
         return records
             .Where(record =>

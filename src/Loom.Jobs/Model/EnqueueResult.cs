@@ -1,6 +1,6 @@
 namespace Loom.Jobs;
 
-/// <summary>What an enqueue has done.</summary>
+/// <summary>The result of an enqueue: the job's id, and whether the job was added.</summary>
 public sealed record EnqueueResult
 {
     /// <summary>The id of the job: <see cref="JobOptions.Id"/>, or one that Loom has generated.</summary>

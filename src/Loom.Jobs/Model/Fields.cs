@@ -4,10 +4,15 @@ using MessagePack;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Writes or reads the fields of a stored record, so that one function gives the layout for both. The bytes are
-/// MessagePack values: the format, then the number and the value of each field that is set. The numbers count the calls
-/// of the layout, so add fields only at its end.
+/// Serializes and deserializes the fields of a stored record. One layout function serves both directions, so they
+/// cannot disagree.
 /// </summary>
+/// <remarks>
+/// <para>A layout function calls <c>record.X = fields.Of(record.X)</c> for each field. When writing, <c>Of</c> stores
+/// its argument and returns it. When reading, it returns the stored value.</para>
+/// <para>The bytes are MessagePack values: the format, and then the number and the value of each field that is set. A
+/// field's number is its position in the layout function, so add fields only at the end.</para>
+/// </remarks>
 internal ref struct Fields
 {
     private const int Format = 0x4A01;
@@ -17,14 +22,19 @@ internal ref struct Fields
 
     private MessagePackWriter writer;
     private MessagePackReader reader;
-    private bool reads;
+    private bool isReading;
     private byte number;
 
     public delegate void Layout<in T>(ref Fields fields, T record);
 
     public static byte[] Write<T>(T record, Layout<T> layout)
     {
-        ArrayBufferWriter<byte> bytes = buffer is { Capacity: <= 16_384 } ? buffer : buffer = new(1024);
+        if (buffer is not { Capacity: <= 16_384 })
+        {
+            buffer = new(1024);
+        }
+
+        ArrayBufferWriter<byte> bytes = buffer;
         bytes.ResetWrittenCount();
         Fields fields = new() { writer = new MessagePackWriter(bytes) };
         fields.writer.Write(Format);
@@ -33,13 +43,16 @@ internal ref struct Fields
         return bytes.WrittenSpan.ToArray();
     }
 
-    /// <summary>Null: no queue wrote these bytes. The record keeps parts of them.</summary>
+    /// <summary>
+    /// Deserializes a record, or returns null if the bytes are not in this format. The record refers to slices of
+    /// <paramref name="bytes"/>, and does not copy them.
+    /// </summary>
     public static T? Read<T>(ReadOnlyMemory<byte> bytes, Layout<T> layout)
         where T : class, new()
     {
         try
         {
-            Fields fields = new() { reader = new MessagePackReader(bytes), reads = true };
+            Fields fields = new() { reader = new MessagePackReader(bytes), isReading = true };
             T record = new();
             if (fields.reader.ReadInt32() == Format)
             {
@@ -62,7 +75,7 @@ internal ref struct Fields
     {
         if (Has(value != 0))
         {
-            if (reads)
+            if (isReading)
             {
                 return reader.ReadInt64();
             }
@@ -77,7 +90,7 @@ internal ref struct Fields
     {
         if (Has(value is not null))
         {
-            if (reads)
+            if (isReading)
             {
                 return reader.ReadString();
             }
@@ -92,7 +105,7 @@ internal ref struct Fields
     {
         if (Has(!value.IsEmpty))
         {
-            if (reads)
+            if (isReading)
             {
                 return reader.ReadBytes()?.First ?? default;
             }
@@ -112,10 +125,14 @@ internal ref struct Fields
     public DateTimeOffset? Of(DateTimeOffset? value) =>
         Of(value?.UtcTicks ?? 0) is not 0 and var ticks ? new(ticks, TimeSpan.Zero) : null;
 
+    /// <summary>
+    /// Moves on to the next field, and returns whether it is present. It reads or writes the field's number, and the
+    /// caller then does the same for the value.
+    /// </summary>
     private bool Has(bool isSet)
     {
         number++;
-        if (reads)
+        if (isReading)
         {
             return !reader.End && reader.NextCode == number && reader.ReadByte() == number;
         }

@@ -24,7 +24,7 @@ public sealed record JobDetails : ILoomResult
     /// </summary>
     public ReadOnlyMemory<byte> Result { get; init; }
 
-    /// <summary>Those of the store that it was read from.</summary>
+    /// <summary>The JSON options of the store from which the job was read.</summary>
     internal JsonSerializerOptions? JsonOptions { get; init; }
 
     /// <summary>Deserializes the payload, for example to inspect a dead job.</summary>
@@ -46,13 +46,17 @@ public sealed record JobDetails : ILoomResult
     /// The job is not done. The message has its state and its last error.
     /// </exception>
     /// <exception cref="LoomException">The result is no value of this type.</exception>
-    public T? GetResult<T>() =>
-        Info.State != JobState.Done
-            ? throw new InvalidOperationException(
+    public T? GetResult<T>()
+    {
+        if (Info.State != JobState.Done)
+        {
+            throw new InvalidOperationException(
                 $"The job {Info.Id} has no result: its state is {Info.State}. Check Info.State first. Last error: {Info.Error ?? "none"}"
-            )
-        : Result.IsEmpty ? default
-        : StoreJson.Of<T>(JsonOptions).Read(Info.Id, Result);
+            );
+        }
+
+        return Result.IsEmpty ? default : StoreJson.Of<T>(JsonOptions).Read(Info.Id, Result);
+    }
 
     /// <summary>Compares all properties, and the bytes by their contents.</summary>
     public bool Equals(JobDetails? other) =>

@@ -22,10 +22,13 @@ public sealed record JobFilter
     /// <summary>Matches the jobs whose last error contains this text, ignoring case.</summary>
     public string? ErrorContains { get; init; }
 
-    /// <summary>The jobs in one state.</summary>
+    /// <summary>Creates a filter that matches all jobs in one state.</summary>
     public static implicit operator JobFilter(JobState state) => new() { State = state };
 
-    /// <summary>The reader has chosen the ids.</summary>
+    /// <summary>
+    /// Returns whether a job matches. It does not check <see cref="IdPrefix"/>, because the caller reads only the keys
+    /// with that prefix.
+    /// </summary>
     internal bool Matches(JobRecord job) =>
         (State ?? job.State) == job.State
         && (Kind ?? job.Kind) == job.Kind

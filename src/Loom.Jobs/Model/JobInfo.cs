@@ -76,14 +76,15 @@ public sealed record JobInfo
     public string? Worker { get; init; }
 
     /// <summary>
-    /// Why the last failed attempt failed, cut to 2,000 characters. It is null if no attempt has failed.
+    /// Why the last failed attempt failed, cut to 2,000 characters. It may instead say why the job is parked, was
+    /// stopped or cannot take a signal. It is null if nothing has gone wrong.
     /// </summary>
     public string? Error { get; init; }
 
     /// <summary>
-    /// Whether the last worker could not run the job, because its workflow has a mistake or cannot read its data.
-    /// <see cref="Error"/> says why. Nothing is undone: each process that starts tries the job once, so a mended version
-    /// continues it.
+    /// Whether the last worker could not run the job, because its workflow has a bug or cannot read its data.
+    /// <see cref="Error"/> says why. Nothing is undone: each process that starts tries the job once, so the job
+    /// continues when you deploy a fix.
     /// </summary>
     public bool IsParked { get; init; }
 

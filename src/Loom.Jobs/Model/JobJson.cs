@@ -2,7 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Jobs;
 
-/// <summary>What a queue stores as JSON. Fields may be added; readers skip those they do not know.</summary>
+/// <summary>
+/// The source-generated serializer for the types that a queue stores as JSON. You may add fields to those types,
+/// because readers skip the fields that they do not know.
+/// </summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,

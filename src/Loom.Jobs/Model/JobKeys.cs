@@ -5,28 +5,34 @@ using Loom.Store.Records;
 
 namespace Loom.Jobs;
 
-/// <summary>
-/// The keys of one queue, all under <c>loom/jobs/QUEUE/</c> (docs/embed/jobs.md). A job is one key, in the folder of its
-/// state. So a count needs no scan. Workers watch only <c>live/</c>.
-/// </summary>
+/// <summary>Builds and parses the keys of one queue, which all start with <c>loom/jobs/QUEUE/</c>.</summary>
+/// <remarks>
+/// A job is one key, in the folder (key prefix) of its state, and a change of state moves that key. So the jobs of a
+/// state can be counted without reading them. Workers watch only the folder <c>live/</c>, so jobs that have ended or
+/// wait for a long time cost them no memory. docs/reference/jobs.md has a table of all keys.
+/// </remarks>
 internal sealed class JobKeys
 {
     public const string Root = Backlog.Prefix + "jobs/";
 
-    /// <summary>Between the id of a job and the name of its child. Neither Base64 nor a usual path has it.</summary>
+    /// <summary>
+    /// The text between the id of a job and the name of its child, as in <c>c7/:vm</c>. Neither Base64 nor a usual path
+    /// contains it, so it does not get in the way of the ids that callers choose.
+    /// </summary>
     public const string ChildSeparator = "/:";
 
     private const string Children = "children/";
     private const int TimeDigits = 15;
-    private const int LongestId = 512;
-    private const int LongestName = 200;
+    private const int MaxIdLength = 512;
+    private const int MaxNameLength = 200;
 
     private readonly string root;
 
     public JobKeys(string queue)
     {
         CheckName(queue, nameof(queue));
-        (Queue, root) = (queue, Root + queue);
+        Queue = queue;
+        root = Root + queue;
         Live = new(root + "/live/");
         Ready = new(root + "/live/job/");
         Running = new(root + "/live/claim/") { State = JobState.Running };
@@ -38,15 +44,26 @@ internal sealed class JobKeys
 
     public string Queue { get; }
 
+    /// <summary>
+    /// The folder that every worker watches. It contains the ready and the running jobs, timers, wake keys, workers,
+    /// order marks, schedules and the queue's settings.
+    /// </summary>
     public Family Live { get; }
 
-    /// <summary>Jobs that wait for a worker, or soon will.</summary>
+    /// <summary>The folder of the jobs that wait for a worker, or will be due soon.</summary>
     public Family Ready { get; }
 
-    /// <summary>The create revision of a job's key here is the fence of its claim.</summary>
+    /// <summary>
+    /// The folder of the running jobs. The create revision of a job's key in this folder is the fencing token of its
+    /// claim.
+    /// </summary>
     public Family Running { get; }
 
-    /// <summary>Jobs that wait for a time, a signal or a child. They cost the workers nothing.</summary>
+    /// <summary>
+    /// The folder of the jobs that wait for a later time, a signal or a child. Workers do not watch it, so these jobs
+    /// cost them nothing. It has nothing to do with <see cref="JobInfo.IsParked"/>, which means that a workflow has a
+    /// bug.
+    /// </summary>
     public Family Parked { get; }
 
     public Family Done { get; }
@@ -55,40 +72,64 @@ internal sealed class JobKeys
 
     public Family Cancelled { get; }
 
-    /// <summary>Children that are dead or cancelled. Their parent stands for them in lists and counts.</summary>
+    /// <summary>
+    /// The folder of the children that are dead or cancelled. Lists and counts leave them out, because their parent
+    /// stands for them.
+    /// </summary>
     public Family FailedChild => field ??= new(root + "/failed-child/") { State = null };
 
-    /// <summary><c>TIME/ID</c>: from then on, a worker shall look at that job (J6).</summary>
+    /// <summary>
+    /// The folder of the timers. A key <c>TIME/ID</c> tells the workers to check that job once that time has come
+    /// (rule J6).
+    /// </summary>
     public Family Timer => field ??= new(root + "/live/timer/");
 
-    /// <summary><c>ID</c>, a tab and the name of a child: a worker shall look at that job now (J6).</summary>
+    /// <summary>
+    /// The folder of the wake keys, which tell the workers to check a job now (rule J6). A key is the job's id, a tab,
+    /// and the name of the child that has ended, if that is the reason.
+    /// </summary>
     public Family Wake => field ??= new(root + "/live/wake/");
 
-    /// <summary>Each worker has one key, under its lease.</summary>
+    /// <summary>
+    /// The folder in which each live worker has one key. The key is attached to the worker's lease, so it disappears
+    /// when the worker dies.
+    /// </summary>
     public Family Worker => field ??= new(root + "/live/worker/");
 
-    /// <summary>The order keys whose first job is parked (J7).</summary>
+    /// <summary>
+    /// The folder that marks each order key whose first job is in <see cref="Parked"/>. Workers do not see that job,
+    /// and would otherwise start the second one (rule J7).
+    /// </summary>
     public Family Order => field ??= new(root + "/live/order/");
 
-    /// <summary><c>NUMBER/KEY</c>: a job with this concurrency key runs (J8).</summary>
+    /// <summary>
+    /// The folder of the slots of concurrency keys. Each running job with such a key occupies one key
+    /// <c>NUMBER/KEY</c>, which lets the store enforce the limit (rule J8).
+    /// </summary>
     public Family Slot => field ??= new(root + "/slot/");
 
+    /// <summary>The folder of the queue's pause and limits (see <see cref="QueueControl"/>).</summary>
     public Family Control => field ??= new(root + "/live/control/");
 
     public Family Schedule => field ??= new(root + "/live/schedule/");
 
-    /// <summary>The hashes of the definitions that hosts have declared for a schedule.</summary>
+    /// <summary>
+    /// The folder that holds, for each schedule, the hashes of the definitions that hosts have declared (rule J9).
+    /// </summary>
     public Family Declared => field ??= new(root + "/declared/");
 
-    /// <summary>Null: the job is no child.</summary>
+    /// <summary>Returns the id of a job's parent, or null if the job is not a child.</summary>
     public static string? ParentOf(string id) =>
         id.LastIndexOf(ChildSeparator, StringComparison.Ordinal) is >= 0 and var end ? id[..end] : null;
 
-    /// <summary>Null: this is not the id of a worker as text.</summary>
+    /// <summary>Parses a worker's id from its hexadecimal text. Returns null if the text is not such an id.</summary>
     public static long? WorkerOf(string? text) =>
         long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long id) ? id : null;
 
-    /// <summary>An id that a caller chooses must not look like that of a child.</summary>
+    /// <summary>
+    /// Throws unless a caller may choose this text as the id of a job or the name of a step. It must be a valid id, and
+    /// must not look like the id of a child.
+    /// </summary>
     public static void CheckNewId(string id, string parameter)
     {
         CheckId(id, parameter);
@@ -104,10 +145,10 @@ internal sealed class JobKeys
     public static void CheckId(string id, string parameter)
     {
         ArgumentNullException.ThrowIfNull(id, parameter);
-        if (id.Length is 0 or > LongestId || id.Any(char.IsControl))
+        if (id.Length is 0 or > MaxIdLength || id.Any(char.IsControl))
         {
             throw new ArgumentException(
-                $"An id, a key or the name of a step must have 1 to {LongestId} characters, and no control character. Nothing was written.",
+                $"An id, a key or the name of a step must have 1 to {MaxIdLength} characters, and no control character. Nothing was written.",
                 parameter
             );
         }
@@ -121,28 +162,35 @@ internal sealed class JobKeys
         if (!IsName(name))
         {
             throw new ArgumentException(
-                $"The name of a {parameter} must have 1 to {LongestName} characters, no '/' and no control character.",
+                $"The name of a {parameter} must have 1 to {MaxNameLength} characters, no '/' and no control character.",
                 parameter
             );
         }
     }
 
     public static bool IsName(string name) =>
-        name.Length is > 0 and <= LongestName && !name.Any(c => c == '/' || char.IsControl(c));
+        name.Length is > 0 and <= MaxNameLength && !name.Any(c => c == '/' || char.IsControl(c));
 
-    /// <summary>One of these has the job.</summary>
+    /// <summary>Returns the folders that may contain the job with this id. At most one of them does.</summary>
     public Family[] FoldersOf(string id) =>
         ParentOf(id) is null
             ? [Ready, Running, Parked, Done, Dead, Cancelled]
             : [Ready, Running, Parked, Done, FailedChild];
 
+    /// <summary>
+    /// Returns the folders of the jobs in a state, or in any state if it is null. Failed children are left out.
+    /// </summary>
     public Family[] FoldersOf(JobState? state) =>
         Array.FindAll([Ready, Running, Parked, Done, Dead, Cancelled], one => state is null || one.State == state);
 
     /// <summary>
-    /// Where a job keeps a large payload, its progress and its steps. A later job with the same id has another place.
-    /// That of a child lies within that of its parent, so it stays for an undo, and goes with the parent.
+    /// Returns the folder in which a job keeps a large payload, its progress, its journal and its signals. A later job
+    /// with the same id has another folder.
     /// </summary>
+    /// <remarks>
+    /// A child's folder lies within that of its parent. So the data of a finished child is still there if the parent
+    /// must undo it, and one delete removes the whole tree.
+    /// </remarks>
     public Family DataOf(JobRecord job) =>
         new(
             job.ParentData is { } parent
@@ -150,36 +198,50 @@ internal sealed class JobKeys
                 : $"{root}/data/{job.CreatedAt.UtcTicks:x}-{job.Nonce:x}/"
         );
 
-    /// <summary>The data of all descendants of a job.</summary>
+    /// <summary>Returns the folder with the data of all descendants of a job.</summary>
     public Family ChildrenOf(JobRecord job) => new(DataOf(job).Text(Children));
 
-    /// <summary>The signals that no wait has taken yet.</summary>
+    /// <summary>Returns the folder of a job's unread signals.</summary>
     public Family SignalsOf(JobRecord job) => new(DataOf(job).Text("signals/"));
 
-    /// <summary>The ids of a group of signals that a job was sent one after the other.</summary>
+    /// <summary>
+    /// Returns the folder with the ids of one group of consecutive signals. These ids let a job ignore a signal that is
+    /// sent twice.
+    /// </summary>
     public Family SignalIdsOf(JobRecord job, long group) => new(DataOf(job).Text($"signal-ids/{group:x}/"));
 
-    /// <summary>It exists while the job is stopped, so that none of its descendants begins (J13).</summary>
+    /// <summary>
+    /// Returns the key that exists while a job is being stopped. The claim of each descendant checks that this key is
+    /// missing, so none of them starts after the stop (rule J13).
+    /// </summary>
     public string StopKeyOf(JobRecord job) => DataOf(job).Text("stopped");
 
     public static byte[] SignalKey(Family signals, long number) => signals[$"{number:x16}"];
 
-    /// <summary>They hold while no job with this id waits or runs.</summary>
+    /// <summary>Returns conditions that hold while no job with this id is waiting or running.</summary>
     public Compare[] IsNotOpen(string id) =>
         [Conditions.Missing(Ready[id]), Conditions.Missing(Running[id]), Conditions.Missing(Parked[id])];
 
+    /// <summary>Returns the folder of a job's journal.</summary>
     public Family StepsOf(JobRecord job) => new(DataOf(job).Text("steps/"));
 
     public byte[] WorkerKey(long worker) => Worker[$"{worker:x}"];
 
     public byte[] SlotOf(JobRecord job) => Slot[$"{job.Slot:x}/{job.ConcurrencyKey}"];
 
+    /// <summary>Returns the range of all wake keys of one job.</summary>
     public KeyRange WakesOf(string id) => KeyRange.Prefix(Wake[id + '\t']);
 
-    /// <summary>Timers count whole milliseconds, and never fire early.</summary>
-    /// <param name="time">When.</param>
+    /// <summary>
+    /// Returns the key of a job's timer. The time is rounded up to a whole millisecond, so that the timer never fires
+    /// early.
+    /// </summary>
+    /// <param name="time">When a worker must check the job.</param>
     /// <param name="id">The job's id.</param>
-    /// <param name="sequence">Of a job that enters its order then. Such timers sort by their exact time, and by this.</param>
+    /// <param name="sequence">
+    /// Set for a delayed job that joins the jobs of its order key at that time. Timers of one millisecond then sort by
+    /// their exact time, and then by this number.
+    /// </param>
     public byte[] TimerAt(DateTimeOffset time, string id, long? sequence = null)
     {
         long milliseconds = (time.UtcTicks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond;
@@ -187,7 +249,9 @@ internal sealed class JobKeys
         return Timer[string.Create(CultureInfo.InvariantCulture, $"{milliseconds:D15}{place}/{id}")];
     }
 
-    /// <summary>Null: no queue wrote this key as a timer.</summary>
+    /// <summary>
+    /// Parses the key of a timer. Returns null if it is not a key that <see cref="TimerAt"/> has made.
+    /// </summary>
     public (DateTimeOffset Time, string Id, bool EntersOrder)? TimerOf(ReadOnlyMemory<byte> key) =>
         Timer.IdOf(key)?.Split('/', 2) is [{ Length: >= TimeDigits } text, { Length: > 0 } id]
         && long.TryParse(text.AsSpan(0, TimeDigits), NumberStyles.None, CultureInfo.InvariantCulture, out long time)
@@ -195,12 +259,12 @@ internal sealed class JobKeys
             ? (new DateTimeOffset(time * TimeSpan.TicksPerMillisecond, TimeSpan.Zero), id, text.Length > TimeDigits)
             : null;
 
-    /// <summary>The keys with one prefix, each ending in an id.</summary>
+    /// <summary>A folder: all keys that consist of one prefix and an id.</summary>
     internal sealed class Family(string text)
     {
         private readonly byte[] prefix = KeyText.Bytes(text);
 
-        /// <summary>Of the jobs in this folder. Null: their records say it.</summary>
+        /// <summary>The state of the jobs in this folder, or null if only their records tell it.</summary>
         public JobState? State { get; init; } = JobState.Waiting;
 
         public KeyRange All => KeyRange.Prefix(prefix);
@@ -218,7 +282,7 @@ internal sealed class JobKeys
 
         public bool Has(ReadOnlyMemory<byte> key) => key.Span.StartsWith(prefix);
 
-        /// <summary>Null: the key is not of this family, or no id leads to it.</summary>
+        /// <summary>Returns the id in a key, or null if the key is not in this folder or is not valid UTF-8.</summary>
         public string? IdOf(ReadOnlyMemory<byte> key) =>
             Has(key) && System.Text.Unicode.Utf8.IsValid(key.Span[prefix.Length..])
                 ? Encoding.UTF8.GetString(key.Span[prefix.Length..])

@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Gives a type of payload or of signal the name under which it is stored. Without it, the kind is the type's full name, such
-/// as <c>Shop.Export</c>. So add it before you rename or move a type whose jobs may still wait.
+/// Gives a type of payload or of signal the name under which it is stored. Without it, the kind is the type's full
+/// name, such as <c>Shop.Export</c>. So add it before you rename or move a type whose jobs may still wait.
 /// </summary>
 /// <param name="name">1 to 200 characters, without '/'.</param>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Interface)]
@@ -14,11 +14,14 @@ public sealed class JobKindAttribute(string name) : Attribute
     /// <summary>The name of the kind.</summary>
     public string Name => name;
 
-    /// <summary>Null: the type does not say what its job is for, as text, numbers, lists and anonymous types do not.</summary>
+    /// <summary>
+    /// Returns the kind of a type. It returns null for a type that does not say what a job is for, such as text, a
+    /// number, a list or an anonymous type.
+    /// </summary>
     internal static string? Of<T>() => Known<T>.Options.Kind;
 
-    /// <summary>The given kind, or else that of the type.</summary>
-    /// <exception cref="ArgumentException">Neither has one.</exception>
+    /// <summary>Returns <paramref name="kind"/> if it is not null, and otherwise the kind of the type.</summary>
+    /// <exception cref="ArgumentException">The kind is null, and the type has none.</exception>
     internal static string Or<T>(string? kind) =>
         kind
         ?? Of<T>()
@@ -26,7 +29,10 @@ public sealed class JobKindAttribute(string name) : Attribute
             $"A job needs a kind, and the type {typeof(T).Name} gives none. Nothing was written. Use a record of your own as the payload, or set Kind in the options."
         );
 
-    /// <exception cref="ArgumentException">The type does not say what the signal is for.</exception>
+    /// <summary>Returns the kind under which a signal of this type is sent and awaited.</summary>
+    /// <exception cref="ArgumentException">
+    /// The type has no kind, or is derived from a polymorphic base class, which must be used in its place.
+    /// </exception>
     internal static string OfSignal<T>() =>
         Known<T>.PolymorphicBase is { } family
             ? throw new ArgumentException(
@@ -37,16 +43,19 @@ public sealed class JobKindAttribute(string name) : Attribute
                     $"A signal is known by its type, and {typeof(T).Name} says nothing about it. Nothing was written. Use a record of your own, such as Approval(string By)."
                 );
 
-    /// <summary>The options, with the kind of the type unless they name one.</summary>
-    internal static JobOptions Add<T>(JobOptions? options) =>
-        Or<T>(options?.Kind) is var kind && (options ??= Known<T>.Options).Kind is null
-            ? options with
-            {
-                Kind = kind,
-            }
-            : options!;
+    /// <summary>
+    /// Returns options that have a kind: their own if they name one, and otherwise the kind of the type.
+    /// </summary>
+    internal static JobOptions Add<T>(JobOptions? options)
+    {
+        string kind = Or<T>(options?.Kind);
+        options ??= Known<T>.Options;
+        return options.Kind is null ? options with { Kind = kind } : options;
+    }
 
-    /// <summary>Refuses to read the payload of a job as a type of another kind.</summary>
+    /// <summary>
+    /// Throws if the type has another kind than the stored job, so that a payload is never read as the wrong type.
+    /// </summary>
     internal static void Require<T>(string id, string? stored)
     {
         if (Of<T>() is { } asked && stored != asked)
@@ -58,6 +67,7 @@ public sealed class JobKindAttribute(string name) : Attribute
         }
     }
 
+    /// <summary>Caches what reflection has found out about a type.</summary>
     private static class Known<T>
     {
         public static readonly JobOptions Options = new()
@@ -66,7 +76,9 @@ public sealed class JobKindAttribute(string name) : Attribute
                 ?? (IsOwn(typeof(T)) ? typeof(T).FullName!.Replace('+', '.') : null),
         };
 
-        /// <summary>The base class that JSON reads this type as, or null if it has none.</summary>
+        /// <summary>
+        /// The topmost base class that has a <c>JsonDerivedType</c> attribute, or null if the type has no such base.
+        /// </summary>
         public static readonly Type? PolymorphicBase = PolymorphicBaseOf(typeof(T));
 
         private static Type? PolymorphicBaseOf(Type type) =>

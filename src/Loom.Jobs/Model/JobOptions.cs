@@ -10,11 +10,11 @@ public sealed record JobOptions
 {
     internal const int DefaultAttempts = 30;
 
-    private const int HighestConcurrencyLimit = 1000;
+    private const int MaxConcurrencyLimit = 1000;
 
     private static long sequence;
 
-    // Null: not set, so a child takes the value of its parent.
+    // These are null unless the caller sets them, so that a child can inherit the values of its parent.
     private readonly int? priority;
     private readonly int? maxAttempts;
 
@@ -98,9 +98,9 @@ public sealed record JobOptions
     }
 
     /// <summary>
-    /// How often the job is begun before it has failed for good. It is also the default of each step. An attempt whose worker
-    /// died counts, unless it had recorded a step. One that a stopping worker gave back does not.
-    /// Default 30, which lasts more than a day with the default delays.
+    /// How many attempts the job may use before it has failed for good. It is also the default for each step. An
+    /// attempt whose worker died counts, unless it had recorded a step. An attempt that a stopping worker returned to
+    /// the queue does not count. The default is 30, which lasts more than a day with the default delays.
     /// </summary>
     public int MaxAttempts
     {
@@ -123,7 +123,10 @@ public sealed record JobOptions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(wait, JobRecord.LongestWait, name);
     }
 
-    /// <summary>The record of a new job. A job without a delay is due on every clock, however far the clocks are apart.</summary>
+    /// <summary>
+    /// Checks the options, and returns the record of a new job. A job without a delay gets no due time, so it is due on
+    /// every worker, however far their clocks are apart.
+    /// </summary>
     internal JobRecord ToRecord(DateTimeOffset now, JobRecord? parent = null)
     {
         Check();
@@ -155,7 +158,7 @@ public sealed record JobOptions
         CheckTimeout(Timeout);
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxAttempts, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(ConcurrencyLimit, 1);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(ConcurrencyLimit, HighestConcurrencyLimit);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(ConcurrencyLimit, MaxConcurrencyLimit);
         JobKeys.CheckName(Kind!, "kind");
         JobKeys.CheckNewId(Id ?? "-", nameof(Id));
         JobKeys.CheckId(OrderKey ?? "-", nameof(OrderKey));
@@ -176,8 +179,8 @@ public sealed record JobOptions
     }
 
     /// <summary>
-    /// A date that has passed is valid, because a replay and a repeated enqueue give the same date again later. A date
-    /// before 1970 is a variable that was never set.
+    /// Throws if a date is before 1970, which suggests a variable that was never set, or more than 100 years ahead. A
+    /// date that has passed is valid, because a replay or a repeated enqueue passes the same date again later.
     /// </summary>
     private static void CheckDate(DateTimeOffset? date, DateTimeOffset now, string name)
     {

@@ -2,57 +2,97 @@ using System.Text.Json;
 
 namespace Loom.Jobs;
 
-// All the ways in which a job changes. Each gives a new record, and JobWrites.Move stores it.
+// All the ways in which a job changes. Each method returns a new record and writes nothing. JobWrites.Move stores it.
 internal sealed partial record JobRecord
 {
-    private const int LongestError = 2_000;
+    private const int MaxErrorLength = 2_000;
 
-    // Each claim writes the whole record again, and each worker keeps it in memory.
-    private const int LongestInlinePayload = 512;
+    // A record must stay small, because each claim writes all of it again, and each worker keeps it in memory.
+    private const int MaxInlinePayloadBytes = 512;
     private const int FailuresKept = 10;
-    private const int LongestInFailure = 200;
+    private const int MaxShortTextLength = 200;
 
-    // A worker that dies once says nothing about its jobs (J4).
+    // One death of a worker says nothing about its jobs. Only repeated deaths make a job suspect (rule J4).
     private const int DeathsBeforeAlone = 2;
     private const int DeathsBeforeDead = 4;
 
-    // Servers may die beside a long job for other reasons. Its pauses double, so these deaths take two hours.
+    // A long job that makes progress gets a higher limit, because its servers may die for other reasons. Its wait
+    // doubles after each death, so by default these deaths take at least two hours.
     private const int DeathsWithProgressBeforeDead = 10;
 
-    /// <summary>A delayed job goes to the workers so long before it is due, so the move does not delay it.</summary>
-    private static readonly TimeSpan Lead = TimeSpan.FromMinutes(1);
+    /// <summary>
+    /// How long before its due time a delayed job moves into the folder that workers watch, so that the move does not
+    /// delay its start.
+    /// </summary>
+    private static readonly TimeSpan ReleaseLeadTime = TimeSpan.FromMinutes(1);
 
-    /// <summary>Since when a job that waits could have run. Null: unknown, as after a takeover.</summary>
+    /// <summary>Since when this waiting job could have run, or null if that is unknown, as after a takeover.</summary>
     public DateTimeOffset? DueSince => DueAt ?? WokenAt ?? (Worker is null ? CreatedAt : null);
 
+    /// <summary>Whether the job has not ended: it is waiting or running.</summary>
     public bool IsOpen => State is JobState.Waiting or JobState.Running;
 
-    /// <summary>The job may be what kills its workers, so no other job shall run beside it.</summary>
+    /// <summary>
+    /// Whether the job must run with no other job beside it in its worker, because it may be what kills its workers
+    /// (rule J4).
+    /// </summary>
     public bool RunsAlone => Suspects.AsSpan().Count(' ') + 1 >= DeathsBeforeAlone;
 
-    /// <summary>To forget this job would leave what its steps have done.</summary>
+    /// <summary>
+    /// Whether the job is dead with steps that are not undone. Such a job must be kept, because it is the only record
+    /// of what those steps have done.
+    /// </summary>
     public bool AwaitsUndo => State == JobState.Dead && (HasUndo || EndsAs is not null);
 
-    /// <summary>When a parked job goes to the workers. Null: never by time.</summary>
-    public DateTimeOffset? ReleaseAt =>
-        DueAt == Never ? null
-        : IsReleasedOnTime ? DueAt
-        : DueAt - Lead;
+    /// <summary>
+    /// When a job in <see cref="JobKeys.Parked"/> must move to the ready jobs, or null if only a signal or a child can
+    /// wake it.
+    /// </summary>
+    public DateTimeOffset? ReleaseAt
+    {
+        get
+        {
+            if (DueAt == Never)
+            {
+                return null;
+            }
 
-    /// <summary>A job that waits takes no memory, and one with an order key must not enter its order early.</summary>
+            return IsReleasedOnTime ? DueAt : DueAt - ReleaseLeadTime;
+        }
+    }
+
+    /// <summary>
+    /// Whether the job becomes ready exactly at its due time, and not ahead of it. A suspended workflow does, so that
+    /// it takes no memory in the workers. A delayed job with an order key does, because it must not join its order
+    /// early.
+    /// </summary>
     private bool IsReleasedOnTime => WaitsFor is not null || (OrderKey is not null && Turn == 0);
 
-    public static string Cut(string text, int most = LongestError) => text.Length <= most ? text : text[..most];
+    public static string Cut(string text, int maxLength = MaxErrorLength) => text.Length <= maxLength ? text : text[..maxLength];
 
-    /// <summary>Of the jobs in an order, only one that has run may be parked. It is the first (J7).</summary>
+    /// <summary>
+    /// Returns whether the job belongs in the folder <see cref="JobKeys.Parked"/>, because it is not due soon.
+    /// </summary>
+    /// <remarks>
+    /// A job that has joined the jobs of its order key may move there only if it has run. It is then the first of them,
+    /// and a mark can hold its place (rule J7).
+    /// </remarks>
     public bool IsParked(DateTimeOffset now) =>
         State == JobState.Waiting
-        && DueAt - now > (IsReleasedOnTime ? TimeSpan.Zero : 2 * Lead)
+        && DueAt - now > (IsReleasedOnTime ? TimeSpan.Zero : 2 * ReleaseLeadTime)
         && this is not { OrderKey: not null, Turn: > 0, Worker: null };
 
+    /// <summary>
+    /// Returns the record with a small payload inside. For a large payload it only sets <see cref="HasPayload"/>, and
+    /// the caller must write the payload's key.
+    /// </summary>
     public JobRecord With(ReadOnlyMemory<byte> payload) =>
-        payload.Length > LongestInlinePayload ? this with { HasPayload = true } : this with { Payload = payload };
+        payload.Length > MaxInlinePayloadBytes ? this with { HasPayload = true } : this with { Payload = payload };
 
+    /// <summary>
+    /// Returns the record of the job as a worker claims it. This counts an attempt, unless the job continues after a
+    /// suspension, or runs only to be undone.
+    /// </summary>
     public JobRecord Begun(string worker, long workerId, int slot, DateTimeOffset now) =>
         Overdue(now) with
         {
@@ -68,7 +108,7 @@ internal sealed partial record JobRecord
             Slot = slot,
         };
 
-    /// <summary>The attempt does not count.</summary>
+    /// <summary>Returns the record of a running job that goes back to its queue without using an attempt.</summary>
     public JobRecord GivenBack() =>
         this with
         {
@@ -76,34 +116,45 @@ internal sealed partial record JobRecord
             Attempts = Attempts - (EndsAs is null ? 1 : 0),
         };
 
-    /// <param name="what">For people.</param>
-    /// <param name="due">Null: until a signal or a child wakes the job.</param>
+    /// <summary>Returns the record of a workflow that leaves its worker to wait.</summary>
+    /// <param name="what">What the workflow waits for, as text for people.</param>
+    /// <param name="due">When the job must run again, or null if only a signal or a child wakes it.</param>
     public JobRecord Suspended(string what, DateTimeOffset? due) =>
         this with
         {
             State = JobState.Waiting,
-            WaitsFor = Cut(what, LongestInFailure),
+            WaitsFor = Cut(what, MaxShortTextLength),
             DueAt = due ?? Never,
             Suspects = null,
         };
 
+    /// <summary>
+    /// Returns the record of a suspended job that is due now. Any other record is returned unchanged.
+    /// </summary>
     public JobRecord Woken(DateTimeOffset now) =>
         WaitsFor is null || DueAt is null ? this : this with { DueAt = null, WokenAt = now };
 
-    /// <param name="error">Why.</param>
-    /// <param name="retryAt">Null: the job has failed for good.</param>
-    /// <param name="now">The date.</param>
+    /// <summary>Returns the record of the job after an attempt has failed.</summary>
+    /// <param name="error">Why the attempt has failed.</param>
+    /// <param name="retryAt">When the next attempt may start, or null if the job has failed for good.</param>
+    /// <param name="now">The cluster's date.</param>
     public JobRecord AttemptFailed(string error, DateTimeOffset? retryAt, DateTimeOffset now)
     {
         JobRecord failed = Noted(error, now) with { DueAt = retryAt, Error = Cut(error), Suspects = null };
         return retryAt is null ? failed.Stopping(JobState.Dead) : failed;
     }
 
-    /// <summary>The worker has died (J4).</summary>
-    /// <param name="suspects">The workers that count against the job, with this one.</param>
-    /// <param name="hasProgressed">Whether the job has recorded a progress or a step under that worker.</param>
-    /// <param name="delay">Lets a supervisor bring the dead server back, before the job can end another one.</param>
-    /// <param name="now">The date.</param>
+    /// <summary>
+    /// Returns the record of a running job whose worker has died. The more workers have died with the job in a row, the
+    /// more carefully it is treated: it runs again at once, or after a wait and alone, or it is dead (rule J4).
+    /// </summary>
+    /// <param name="suspects">The ids of the workers whose deaths count against the job, including this worker.</param>
+    /// <param name="hasProgressed">Whether the job has saved a progress or recorded a step under this worker.</param>
+    /// <param name="delay">
+    /// The wait after repeated deaths. It lets a supervisor restart the dead server before the job can crash another
+    /// one.
+    /// </param>
+    /// <param name="now">The cluster's date.</param>
     public JobRecord Orphaned(string[] suspects, bool hasProgressed, TimeSpan delay, DateTimeOffset now)
     {
         string error = $"The worker {Worker} stopped answering during the last attempt.";
@@ -120,7 +171,8 @@ internal sealed partial record JobRecord
 
         if (EndsAs is null && (killsWorkers || Attempts >= MaxAttempts))
         {
-            // A crash says nothing about the steps, so it undoes none. A retry continues the job, and a cancel undoes it.
+            // A crash says nothing about the steps, so none is undone. A retry continues the job, and a cancel undoes
+            // it.
             return HasSteps
                 ? lost.Ended(JobState.Dead, now) with
                 {
@@ -134,12 +186,18 @@ internal sealed partial record JobRecord
         return lost.RunsAlone ? lost with { DueAt = now + pause, Error = lost.Error ?? error } : lost;
     }
 
-    /// <summary>A job that waits shows the failure of its step as its own.</summary>
+    /// <summary>
+    /// Returns the record with the failed attempt of a step noted as the job's own, so that the job shows the error
+    /// while it waits for the retry.
+    /// </summary>
     public JobRecord WithStepFailure(string error, DateTimeOffset now) => Noted(error, now) with { Error = Cut(error) };
 
     public JobRecord StoppedByParent() => Stopping(JobState.Cancelled) with { IsStoppedByParent = true };
 
-    /// <summary>The job is ended by force. If it runs, its worker loses it.</summary>
+    /// <summary>
+    /// Returns the record of a job that a caller ends by force. If the job is running, storing this record ends its
+    /// worker's claim.
+    /// </summary>
     public JobRecord Terminated(JobTermination how, DateTimeOffset now) =>
         (IsOpen ? this : Revived(now)).Stopping(JobState.Cancelled, "A caller has ended the job by force.") with
         {
@@ -150,7 +208,10 @@ internal sealed partial record JobRecord
             Next = default,
         };
 
-    /// <summary>The job goes no further. The first reason stands.</summary>
+    /// <summary>
+    /// Returns the record of a job that makes no further progress, and ends in the given state once its steps are
+    /// undone. If the job is already stopped, the first reason stays.
+    /// </summary>
     public JobRecord Stopping(JobState end, string? error = null) =>
         EndsAs is not null
             ? this
@@ -162,6 +223,10 @@ internal sealed partial record JobRecord
                 WaitsFor = null,
             };
 
+    /// <summary>
+    /// Returns the record of a job that is dead because an undo has failed. It keeps <see cref="EndsAs"/>, so that a
+    /// retry repeats only the undo (rule J13).
+    /// </summary>
     public JobRecord UndoFailed(string error, DateTimeOffset now) =>
         Ended(JobState.Dead, now) with
         {
@@ -180,7 +245,10 @@ internal sealed partial record JobRecord
             EndedAt = now,
         };
 
-    /// <summary>Notes why a child has failed for good, for <see cref="StepFailedException.IsCausedBy"/> in its parent.</summary>
+    /// <summary>
+    /// Returns the record of a child that has failed for good, with the types of its exception, which its parent needs
+    /// for <see cref="StepFailedException.IsCausedBy"/>. Any other record is returned unchanged.
+    /// </summary>
     public JobRecord CausedBy(Exception? cause) =>
         cause is null || ParentData is null || EndsAs is null
             ? this
@@ -189,20 +257,29 @@ internal sealed partial record JobRecord
                 Causes = StepFailedException.CausesOf(cause),
             };
 
-    /// <summary>What follows by itself: the deadline, and the end of a job that has no steps to undo.</summary>
+    /// <summary>
+    /// Returns the record after the changes that need no handler. A job that has passed its deadline is stopped, and a
+    /// stopped job that is waiting and has no steps to undo ends.
+    /// </summary>
     public JobRecord Settled(DateTimeOffset now) =>
         Overdue(now) is var job && job is { State: JobState.Waiting, EndsAs: { } end, HasSteps: false }
             ? job.Ended(end, now)
             : job;
 
-    /// <summary>Null: no job waits to take this one's place.</summary>
+    /// <summary>Returns the job that waits to replace this one, or null if there is none.</summary>
     public JobRecord? Replacement() => Next.IsEmpty ? null : Read(Next);
 
-    /// <summary>Null: no job takes this one's place now.</summary>
+    /// <summary>
+    /// Returns the job that replaces this one now. It returns null if there is none, or if the replacement must still
+    /// wait, because this job is running, is in the middle of its steps, or needs an undo.
+    /// </summary>
     public JobRecord? Successor() =>
         AwaitsUndo || State == JobState.Running || (IsOpen && HasSteps) ? null : Replacement();
 
-    /// <summary>A job that has ended goes on. One whose undo has failed repeats only that.</summary>
+    /// <summary>
+    /// Returns the record of an ended job that runs again, with all its attempts. If an undo has failed, the job stays
+    /// stopped, and so repeats only that undo.
+    /// </summary>
     public JobRecord Revived(DateTimeOffset now) =>
         this with
         {
@@ -222,7 +299,10 @@ internal sealed partial record JobRecord
             ExpiresAt = null,
         };
 
-    /// <summary>The job begins anew. Storing this deletes its steps and its progress.</summary>
+    /// <summary>
+    /// Returns the record of a job that starts again from the top. Storing it deletes the job's journal and its
+    /// progress.
+    /// </summary>
     public JobRecord Restarted() =>
         this with
         {
@@ -233,7 +313,10 @@ internal sealed partial record JobRecord
             HasJournal = true,
         };
 
-    /// <summary>This new job as the next run of one that has ended, so that it gets the ids of the signals in that job's data.</summary>
+    /// <summary>
+    /// Returns this new job as a restart of one that has ended. It takes over that job's data folder, so it still knows
+    /// the ids of the signals that were sent to that job.
+    /// </summary>
     public JobRecord InPlaceOf(JobRecord ended) =>
         this with
         {
@@ -243,13 +326,14 @@ internal sealed partial record JobRecord
         };
 
     private static string FirstLine(string? text) =>
-        Cut((text ?? "").TrimStart(), LongestInFailure).Split('\r', '\n')[0];
+        Cut((text ?? "").TrimStart(), MaxShortTextLength).Split('\r', '\n')[0];
 
     private JobRecord Overdue(DateTimeOffset now) =>
         DeadlineAt <= now && IsOpen
             ? Stopping(JobState.Dead, $"The job has passed its deadline of {DeadlineAt:u}.")
             : this;
 
+    /// <summary>Returns the record as waiting, with one more entry in <see cref="Failures"/>.</summary>
     private JobRecord Noted(string error, DateTimeOffset now) =>
         this with
         {

@@ -2,9 +2,15 @@ using System.Text.Json;
 
 namespace Loom.Jobs;
 
-/// <summary>A job as the store keeps it. Only its reader sets a property in place.</summary>
+/// <summary>A job as the store keeps it: the value of the job's key.</summary>
+/// <remarks>
+/// Treat a record as immutable. Only the code that has just deserialized it sets a property in place. Every change of a
+/// job is a method in JobRecord.Changes.cs that returns a new record, and <see cref="JobWrites.Move"/> turns that
+/// record into writes.
+/// </remarks>
 internal sealed partial record JobRecord
 {
+    /// <summary>The upper bound of every delay, deadline and retention: 100 years.</summary>
     public static readonly TimeSpan LongestWait = TimeSpan.FromDays(36_500);
 
     /// <summary>The due time of a job that only a signal or a child can wake.</summary>
@@ -12,33 +18,51 @@ internal sealed partial record JobRecord
 
     public JobState State { get; set; }
 
-    /// <summary>Null: the record cannot be read.</summary>
+    /// <summary>The name that chooses the handler, or null if the stored bytes could not be read.</summary>
     public string? Kind { get; set; }
 
-    /// <summary>Tells this job from an earlier or a later one with the same id.</summary>
+    /// <summary>A number that tells this job from an earlier or a later one with the same id.</summary>
     public long Nonce { get; set; }
 
-    /// <summary>Empty if it is too large to be written with each claim, and when the job is done.</summary>
+    /// <summary>
+    /// The payload, if it is small enough to be written again with each claim. It is empty if the payload has its own
+    /// key (<see cref="HasPayload"/>), and is normally dropped when the job is done.
+    /// </summary>
     public ReadOnlyMemory<byte> Payload { get; set; }
 
     public ReadOnlyMemory<byte> Result { get; set; }
 
     public DateTimeOffset CreatedAt { get; set; }
 
+    /// <summary>
+    /// When a waiting job may run. It is null if the job may run now, whatever a worker's clock shows.
+    /// </summary>
     public DateTimeOffset? DueAt { get; set; }
 
-    /// <summary>Since when a job that has waited is due. Only for metrics: it is due on every clock.</summary>
+    /// <summary>
+    /// When the job became due again after a wait. Only metrics use this time, because such a job is due on every
+    /// worker's clock.
+    /// </summary>
     public DateTimeOffset? WokenAt { get; set; }
 
     public DateTimeOffset? EndedAt { get; set; }
 
-    /// <summary>When a timer forgets a job that has ended. Null: it has a lease, or no worker has set the time yet.</summary>
+    /// <summary>
+    /// When a timer deletes this job, which has ended. It is null if a lease deletes the job, or if no worker has set
+    /// the time yet.
+    /// </summary>
     public DateTimeOffset? ExpiresAt { get; set; }
 
-    /// <summary>The revision at which the job first became ready, which is its age. 0: it has not, or just now.</summary>
+    /// <summary>
+    /// The revision at which the job first became ready, by which workers start older jobs first. It is 0 if the job
+    /// has not been ready yet. It is also 0 in the write that makes the job ready, so <see cref="StoredJob"/> fills it
+    /// in from that write's revision.
+    /// </summary>
     public long Turn { get; set; }
 
-    /// <summary>Orders the jobs of one turn.</summary>
+    /// <summary>
+    /// Orders the jobs that became ready in the same revision, and so have the same <see cref="Turn"/>.
+    /// </summary>
     public long Sequence { get; set; }
 
     public int Priority { get; set; }
@@ -49,26 +73,44 @@ internal sealed partial record JobRecord
 
     public int Takeovers { get; set; }
 
-    /// <summary>How often the job was retried. A step or an undo of an earlier round is due, with all its attempts.</summary>
+    /// <summary>
+    /// Counts how often the job was retried by a caller, revived or terminated. A step or an undo that was recorded in
+    /// an earlier round is due at once, and has all its attempts again.
+    /// </summary>
     public int Round { get; set; }
 
-    /// <summary>The round that began when the job last went on after its end. Only earlier failures are taken back.</summary>
+    /// <summary>
+    /// The <see cref="Round"/> that started when the job was last revived after it had ended. A replay may take back
+    /// only the failures of earlier rounds.
+    /// </summary>
     public int Revival { get; set; }
 
-    /// <summary>An undo that has failed in an earlier round than this counts as done.</summary>
+    /// <summary>
+    /// Set when a caller skips a failed undo. An undo that failed in a <see cref="Round"/> before this one counts as
+    /// done.
+    /// </summary>
     public int SkipsUndoBefore { get; set; }
 
-    /// <summary>How often the job has begun anew after an undo.</summary>
+    /// <summary>
+    /// Counts how often the job has started again with an empty journal, for example after an undo or to continue as
+    /// new.
+    /// </summary>
     public int Restarts { get; set; }
 
     public string? Worker { get; set; }
 
     public long WorkerId { get; set; }
 
-    /// <summary>The claim that ended last by its own write. By it a worker that got no response recognises that write.</summary>
+    /// <summary>
+    /// The create revision of the last claim that its own worker has ended. If the response to that write is lost, the
+    /// worker can tell by this number that the write was applied (rule J2).
+    /// </summary>
     public long Claim { get; set; }
 
-    /// <summary>The ids of the workers that have died with this job in a row, with spaces between (J4).</summary>
+    /// <summary>
+    /// The ids of the workers that have died in a row while they ran this job, in hexadecimal and separated by spaces.
+    /// Several deaths suggest that the job kills its process (rule J4).
+    /// </summary>
     public string? Suspects { get; set; }
 
     public string? Error { get; set; }
@@ -76,37 +118,44 @@ internal sealed partial record JobRecord
     /// <inheritdoc cref="StepRecord.Causes"/>
     public string? Causes { get; set; }
 
+    /// <summary>Why an undo has failed for good, or null if none has.</summary>
     public string? UndoError { get; set; }
 
-    /// <summary>Why the last worker could not run the job (J14). The next claim clears it.</summary>
+    /// <summary>
+    /// Why the last worker has parked the job: it could not read the job's data (rule J14), or the workflow has a bug.
+    /// The next claim resets it to null.
+    /// </summary>
     public string? Unread { get; set; }
 
-    /// <summary>How many signals the job was sent. It numbers them.</summary>
+    /// <summary>How many signals were sent to the job. This is also the number of its last signal.</summary>
     public long Signals { get; set; }
 
-    /// <summary>The version of the workflow that has last left the job to wait.</summary>
+    /// <summary>The version of the workflow that last suspended the job.</summary>
     public int Version { get; set; }
 
-    /// <summary>When a worker last claimed it.</summary>
+    /// <summary>When a worker last claimed the job.</summary>
     public DateTimeOffset? ClaimedAt { get; set; }
 
     public JobTermination Termination { get; set; }
 
-    /// <summary>Whether it is stopped because an ancestor is.</summary>
+    /// <summary>Whether the job was stopped only because one of its ancestors was.</summary>
     public bool IsStoppedByParent { get; set; }
 
     /// <summary>
-    /// The keys that say that an ancestor is stopped, each in a line. No worker begins the job while one of them exists
-    /// (J13). It is null for a job that is no child, or that was called to clean up.
+    /// The stop keys of all ancestors (see <see cref="JobKeys.StopKeyOf"/>), one in each line. No worker starts the job
+    /// while one of these keys exists (rule J13). It is null if the job is not a child, or if a stopped parent has
+    /// called it to clean up.
     /// </summary>
     public string? StopKeys { get; set; }
 
-    /// <summary>As JSON.</summary>
+    /// <summary>The last failed attempts, as a JSON array of <see cref="JobFailure"/>.</summary>
     public ReadOnlyMemory<byte> Failures { get; set; }
 
     public TimeSpan? Timeout { get; set; }
 
-    /// <summary>The time from the enqueue to the first deadline. A retry after the deadline gets as much again.</summary>
+    /// <summary>
+    /// The time from the enqueue to the first deadline. A retry after the deadline gets as much time again.
+    /// </summary>
     public TimeSpan? TimeAllowed { get; set; }
 
     public DateTimeOffset? DeadlineAt { get; set; }
@@ -117,46 +166,67 @@ internal sealed partial record JobRecord
 
     public int ConcurrencyLimit { get; set; }
 
-    /// <summary>The place that a running job has within the limit of its concurrency key.</summary>
+    /// <summary>The number of the slot that this job occupies in its concurrency key while it runs.</summary>
     public int Slot { get; set; }
 
     /// <summary>The W3C <c>traceparent</c> of the enqueue.</summary>
     public string? Trace { get; set; }
 
-    /// <summary>Not null: the handler has left to wait for this, and its next run is the same attempt.</summary>
+    /// <summary>
+    /// What the suspended workflow waits for, as text for people, or null if the job is not suspended. The run after a
+    /// suspension counts as the same attempt.
+    /// </summary>
     public string? WaitsFor { get; set; }
 
-    /// <summary>Not null: the job goes no further. It ends so when its steps are undone (J13).</summary>
+    /// <summary>
+    /// The state in which a stopped job will end once its steps are undone, or null if the job is not stopped. A job is
+    /// stopped when it is cancelled, passes its deadline or fails for good (rule J13).
+    /// </summary>
     public JobState? EndsAs { get; set; }
 
-    /// <summary>A finished step has an undo that has not succeeded.</summary>
+    /// <summary>Whether the job has ended with steps whose undos have not run, or have not succeeded.</summary>
     public bool HasUndo { get; set; }
 
     public bool IsUndone { get; set; }
 
-    /// <summary>The payload has a key of its own.</summary>
+    /// <summary>Whether the payload is stored under its own key, because it is too large for the record.</summary>
     public bool HasPayload { get; set; }
 
+    /// <summary>Whether the job's data may contain a saved progress.</summary>
     public bool HasProgress { get; set; }
 
-    /// <summary>The handler has recorded a step. While the job runs, only its worker knows.</summary>
+    /// <summary>
+    /// Whether the workflow has written to its journal. While the job runs, the stored value may be out of date,
+    /// because the worker sets it only when the claim ends.
+    /// </summary>
     public bool HasSteps { get; set; }
 
-    /// <summary>The job's data may have signals, or what is left of the children of an earlier start.</summary>
+    /// <summary>
+    /// Whether the job's data may contain signals, or leftovers of the children from before a restart. That data must
+    /// be deleted together with the job.
+    /// </summary>
     public bool HasJournal { get; set; }
 
     public string? ParentQueue { get; set; }
 
-    /// <summary>The prefix of the parent's data. Null: the job is no child.</summary>
+    /// <summary>The key prefix of the parent's data, or null if the job is not a child.</summary>
     public string? ParentData { get; set; }
 
-    /// <summary>The orders in which the jobs above this child are first, each as a line <c>QUEUE/KEY</c>.</summary>
+    /// <summary>
+    /// The order keys that the ancestors of this child hold, each as a line <c>QUEUE/KEY</c>. A descendant must not use
+    /// one of them, because it would wait behind its ancestor for ever.
+    /// </summary>
     public string? ParentOrders { get; set; }
 
-    /// <summary>The record of the job that takes this one's place when it has ended.</summary>
+    /// <summary>
+    /// The serialized record of the job that will replace this one when it has ended. It is empty if there is none.
+    /// </summary>
     public ReadOnlyMemory<byte> Next { get; set; }
 
-    /// <summary>Bytes that no queue wrote, or that a disk has lost, read as a job that a worker puts aside.</summary>
+    /// <summary>
+    /// Deserializes a record. If another program wrote the bytes, or a disk has lost them, it returns a record without
+    /// a kind, which a worker then marks as dead.
+    /// </summary>
     public static JobRecord Read(ReadOnlyMemory<byte> bytes) =>
         Fields.Read<JobRecord>(bytes, Layout)
         ?? new()
@@ -190,13 +260,13 @@ internal sealed partial record JobRecord
             IsUndone = IsUndone,
             IsParked = Unread is not null && IsOpen,
             Worker = Worker,
-            Error =
-                Unread is not null && IsOpen ? Unread
-                : UndoError is null ? Error
-                : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}",
+            Error = ErrorToShow(),
             Failures = ReadFailures(),
         };
 
+    /// <summary>
+    /// Lists the stored fields in their order. Add new fields only at the end (see <see cref="Fields"/>).
+    /// </summary>
     private static void Layout(ref Fields fields, JobRecord job)
     {
         job.State = (JobState)fields.Of((int)job.State);
@@ -254,6 +324,16 @@ internal sealed partial record JobRecord
         job.IsStoppedByParent = fields.Of(job.IsStoppedByParent);
         job.StopKeys = fields.Of(job.StopKeys);
         job.Causes = fields.Of(job.Causes);
+    }
+
+    private string? ErrorToShow()
+    {
+        if (Unread is not null && IsOpen)
+        {
+            return Unread;
+        }
+
+        return UndoError is null ? Error : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}";
     }
 
     private JobFailure[] ReadFailures()

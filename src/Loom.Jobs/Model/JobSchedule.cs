@@ -26,7 +26,7 @@ public sealed record JobSchedule
     /// </summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>The same schedule: the bytes of the payload count, not where they are.</summary>
+    /// <summary>Compares all properties, and the payloads by their contents.</summary>
     public bool Equals(JobSchedule? other) =>
         other is not null
         && (Name, Cron, NextRunAt, Options, LastJobId, IsPaused)

@@ -36,9 +36,9 @@ public sealed record JobScheduleOptions
     public bool SkipIfRunning { get; init; }
 
     /// <summary>
-    /// Makes a definition count as new. A starting host stores a schedule only if that exact definition was never stored
-    /// before, so that an old server cannot put its old schedule back. If you do want to return to an earlier definition,
-    /// change this number. The numbers are not compared. The default is 0.
+    /// Makes a definition count as new. A starting host stores a schedule only if that exact definition was never
+    /// stored before, so that an old server cannot put its old schedule back. If you do want to return to an earlier
+    /// definition, change this number. The numbers are not compared. The default is 0.
     /// </summary>
     public int Version { get; init; }
 
@@ -51,7 +51,9 @@ public sealed record JobScheduleOptions
             Timeout = Timeout,
         };
 
-    /// <summary>The options, with the kind of the type unless they name one.</summary>
+    /// <summary>
+    /// Returns options that have a kind: their own if they name one, and otherwise the kind of the type.
+    /// </summary>
     internal static JobScheduleOptions For<T>(JobScheduleOptions? options) =>
         (options ?? new()) with
         {

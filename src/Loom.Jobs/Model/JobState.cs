@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Jobs;
 
-/// <summary>Where a job stands.</summary>
+/// <summary>The state of a job, or of an entry in its timeline.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<JobState>))]
 public enum JobState
 {
@@ -12,12 +12,19 @@ public enum JobState
     /// <summary>A worker holds the job's claim.</summary>
     Running = 1,
 
-    /// <summary>A worker completed the job. The store forgets it after <see cref="JobWorkerOptions.DoneRetention"/>.</summary>
+    /// <summary>
+    /// A worker has completed the job. The store deletes it after <see cref="JobWorkerOptions.DoneRetention"/>.
+    /// </summary>
     Done = 2,
 
-    /// <summary>The job has failed for good, or its undo has. Unless steps await their undo, the store forgets it after <see cref="JobWorkerOptions.DeadRetention"/>.</summary>
+    /// <summary>
+    /// The job or one of its undos has failed for good. The store deletes the job after
+    /// <see cref="JobWorkerOptions.DeadRetention"/>, unless it has steps that still need their undo.
+    /// </summary>
     Dead = 3,
 
-    /// <summary>The job was cancelled. The store forgets it after <see cref="JobWorkerOptions.DeadRetention"/>.</summary>
+    /// <summary>
+    /// The job was cancelled. The store deletes it after <see cref="JobWorkerOptions.DeadRetention"/>.
+    /// </summary>
     Cancelled = 4,
 }

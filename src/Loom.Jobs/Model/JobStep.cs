@@ -1,17 +1,22 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// One entry in the timeline of a job: a step, a wait or a child. A step with an undo appears when it begins. Any
-/// other appears when it has ended, or has run for 250 ms.
+/// One entry in the timeline of a job: a step, a wait or a child. A step with an undo appears when it starts. Any other
+/// step appears when it has ended, or has run for 250 ms.
 /// </summary>
 public sealed record JobStep
 {
     private readonly ByBytes result;
 
-    /// <summary>The name that the workflow has given. For a signal it is the kind and the number of the wait, such as <c>approve#1</c>.</summary>
+    /// <summary>
+    /// The name that the workflow has given. For a signal it is the kind and the number of the wait, such as
+    /// <c>approve#1</c>.
+    /// </summary>
     public required string Name { get; init; }
 
-    /// <summary>Whether this is a step, a sleep, a signal or a child.</summary>
+    /// <summary>
+    /// Whether this entry is a step, a delay, a wait for a signal, a child, or the cancel of the job.
+    /// </summary>
     public required JobStepKind Kind { get; init; }
 
     /// <summary>
@@ -23,13 +28,15 @@ public sealed record JobStep
     /// <summary>How many attempts of the step have ended. It is 0 for a wait and for a child.</summary>
     public int Attempts { get; init; }
 
-    /// <summary>When the first attempt or the wait began.</summary>
+    /// <summary>When the first attempt or the wait started.</summary>
     public DateTimeOffset StartedAt { get; init; }
 
     /// <summary>When the entry was done or failed for good, or null if it is still open.</summary>
     public DateTimeOffset? EndedAt { get; init; }
 
-    /// <summary>The end of a sleep, the deadline of a signal, or the next attempt of a step or of its undo.</summary>
+    /// <summary>
+    /// When a delay ends, a wait for a signal times out, or the next attempt of a step or of its undo is due.
+    /// </summary>
     public DateTimeOffset? DueAt { get; init; }
 
     /// <summary>

@@ -6,18 +6,18 @@ namespace Loom.Jobs;
 [JsonConverter(typeof(JsonStringEnumConverter<JobStepKind>))]
 public enum JobStepKind
 {
-    /// <summary><c>StepAsync</c>.</summary>
+    /// <summary>A step, which the workflow has run with <c>StepAsync</c>.</summary>
     Step = 0,
 
-    /// <summary><c>DelayAsync</c>.</summary>
+    /// <summary>A wait for a time, which the workflow has made with <c>DelayAsync</c>.</summary>
     Sleep = 1,
 
-    /// <summary><c>WaitForSignalAsync</c>.</summary>
+    /// <summary>A wait for a signal, which the workflow has made with <c>WaitForSignalAsync</c>.</summary>
     Signal = 2,
 
-    /// <summary><c>CallChildAsync</c>.</summary>
+    /// <summary>A child job, which the workflow has started with <c>CallChildAsync</c>.</summary>
     Child = 3,
 
-    /// <summary>The place at which the workflow has got the cancel of its job.</summary>
+    /// <summary>The point at which the workflow has received the cancel of its job.</summary>
     Cancel = 4,
 }

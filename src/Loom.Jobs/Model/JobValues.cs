@@ -3,22 +3,35 @@ using Loom.Store.Records;
 
 namespace Loom.Jobs;
 
-/// <summary>Payloads, progress, results and signals as bytes. A worker reads each whole, or not at all (J14).</summary>
+/// <summary>Converts payloads, progress, results and signals to bytes and back.</summary>
+/// <remarks>
+/// Reading is strict: a value with a member that the type lacks is unreadable. Otherwise an old worker would run a job
+/// and ignore a part of what was ordered (rule J14).
+/// </remarks>
 internal static class JobValues
 {
-    /// <summary>The exception says that a newer version of the application has written something. That one may do the job.</summary>
+    /// <summary>
+    /// Returns whether the exception means that a newer version of the application has written something that this
+    /// version cannot use. The worker then leaves the job to that version.
+    /// </summary>
     public static bool IsForOtherVersion(Exception? exception) =>
         exception is UnreadableJobException or LoomException { Code: LoomErrorCode.OutdatedMap };
 
-    /// <summary>For the exception of a write of a value: the end of a sentence. Null: another try may store it.</summary>
+    /// <summary>
+    /// Explains why a value can never be stored, as the rest of a sentence that starts with the value's name.
+    /// </summary>
+    /// <returns>The explanation, or null if the exception does not rule out that another try succeeds.</returns>
     public static string? WhyNotStored(Exception? refusal) =>
-        refusal is NotSupportedException ? $"cannot be stored. {refusal.Message}"
-        : refusal is LoomException large && SharedEntries.IsTooLarge(large)
-            ? $"does not fit into a request. Keep large data elsewhere, and give its name. {large.Message}"
-        : null;
+        refusal switch
+        {
+            NotSupportedException => $"cannot be stored. {refusal.Message}",
+            LoomException large when SharedEntries.IsTooLarge(large) =>
+                $"does not fit into a request. Keep large data elsewhere, and give its name. {large.Message}",
+            _ => null,
+        };
 
-    /// <summary>Null is stored as no bytes.</summary>
-    /// <exception cref="NotSupportedException">The value would not be read back.</exception>
+    /// <summary>Serializes a value. A null value becomes an empty array.</summary>
+    /// <exception cref="NotSupportedException">The value is a task, or could not be read back.</exception>
     public static byte[] Write<T>(T value, JsonSerializerOptions? options)
     {
         if (
@@ -45,7 +58,10 @@ internal static class JobValues
         }
     }
 
-    /// <summary>As <see cref="Read"/>, but a value that was never given is not read as 0.</summary>
+    /// <summary>
+    /// Deserializes a value as <see cref="Read"/> does, but throws if the value is missing and the type cannot be null.
+    /// So a result that was never set is not mistaken for 0.
+    /// </summary>
     public static T ReadRequired<T>(string subject, ReadOnlyMemory<byte> bytes, JsonSerializerOptions? options) =>
         bytes.IsEmpty && default(T) is not null && RawBytes<T>.Instance is null
             ? throw new UnreadableJobException(
@@ -54,10 +70,13 @@ internal static class JobValues
             )
             : Read<T>(subject, bytes, options);
 
-    /// <param name="subject">What the bytes are, for a message.</param>
-    /// <param name="bytes">None give the default of a type that holds no bytes.</param>
-    /// <param name="options">The store's.</param>
-    /// <exception cref="LoomException">UnreadableRecord.</exception>
+    /// <summary>Deserializes a value, and requires that the type has every member that is stored.</summary>
+    /// <param name="subject">What the bytes are, such as "The payload", for the error message.</param>
+    /// <param name="bytes">
+    /// The stored value. If it is empty, the result is the default of the type, unless that type is itself bytes.
+    /// </param>
+    /// <param name="options">The JSON options of the store.</param>
+    /// <exception cref="LoomException">UnreadableRecord: the type cannot hold the whole value.</exception>
     public static T Read<T>(string subject, ReadOnlyMemory<byte> bytes, JsonSerializerOptions? options)
     {
         if (bytes.IsEmpty && RawBytes<T>.Instance is null)
@@ -83,7 +102,7 @@ internal static class JobValues
     }
 }
 
-// Loom alone throws it, and callers catch its base.
+// This version of the application cannot read a job's data. The type is internal, so applications catch LoomException.
 internal sealed class UnreadableJobException(string what, Exception? inner)
     : LoomException(
         LoomErrorCode.UnreadableRecord,

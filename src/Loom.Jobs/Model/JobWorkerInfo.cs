@@ -20,7 +20,9 @@ public sealed record JobWorkerInfo
     /// <summary>The kinds of job that the worker takes, or null if it takes all.</summary>
     public IReadOnlyList<string>? Kinds { get; init; }
 
-    /// <summary>Bytes that no worker wrote read as one without a name.</summary>
+    /// <summary>
+    /// Deserializes the value of a worker's key. If no worker wrote that value, it returns a worker with an empty name.
+    /// </summary>
     internal static JobWorkerInfo Read(KeyValue pair)
     {
         try

@@ -11,9 +11,9 @@ public sealed class JobWorkerOptions
     public int MaxConcurrency { get; set; } = 16;
 
     /// <summary>
-    /// How long a worker that has died or is cut off keeps its jobs. Others take them over about a tenth later. A healthy worker
-    /// renews its lease, so this does not limit how long a job may run. The default is 4 s. Use whole seconds, and at
-    /// least one and a half election timeouts.
+    /// How long a worker that has died or is cut off keeps its jobs. Others take them over about a tenth later. A
+    /// healthy worker renews its lease, so this does not limit how long a job may run. The default is 4 s. Use whole
+    /// seconds, and at least one and a half election timeouts.
     /// </summary>
     public TimeSpan LeaseTimeToLive { get; set; } = TimeSpan.FromSeconds(4);
 
@@ -45,14 +45,15 @@ public sealed class JobWorkerOptions
     public Func<JobInfo, Exception?, TimeSpan?>? RetryPolicy { get; set; }
 
     /// <summary>
-    /// Called after this worker has put a job aside as dead. A process that dies at that moment misses the call. For work
+    /// Called after this worker has marked a job as dead. A process that dies at that moment misses the call. For work
     /// that must follow a failure, give a step an undo.
     /// </summary>
     public Func<JobInfo, CancellationToken, Task>? OnDead { get; set; }
 
     /// <summary>
     /// How long a job waits when its worker has died twice in a row. The job may be what kills the process, so
-    /// afterwards it runs with no other job beside it. Choose the time that your supervisor needs to restart a server. Default 30 s.
+    /// afterwards it runs with no other job beside it. Choose the time that your supervisor needs to restart a server.
+    /// Default 30 s.
     /// </summary>
     public TimeSpan RepeatedCrashDelay { get; set; } = TimeSpan.FromSeconds(30);
 
@@ -75,7 +76,10 @@ public sealed class JobWorkerOptions
     /// </summary>
     public TimeSpan DeadRetention { get; set; } = TimeSpan.FromDays(14);
 
-    /// <summary>What <see cref="JobInfo.Worker"/> shows. Default: the member and its datacenter, <c>east1@east</c>, or else the machine and the process.</summary>
+    /// <summary>
+    /// The name of the worker, which <see cref="JobInfo.Worker"/> shows. The default is the member and its datacenter,
+    /// such as <c>east1@east</c>, or else the machine and the process.
+    /// </summary>
     public string? Name { get; set; }
 
     /// <summary>
@@ -84,7 +88,7 @@ public sealed class JobWorkerOptions
     /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
-    /// <summary>A checked copy, which later changes by the caller do not reach.</summary>
+    /// <summary>Validates the options, and returns a copy that later changes by the caller do not affect.</summary>
     internal JobWorkerOptions Checked()
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxConcurrency, 1);
@@ -106,6 +110,7 @@ public sealed class JobWorkerOptions
         return copy;
     }
 
+    /// <summary>Returns the default wait after so many failed attempts: exponential backoff with jitter.</summary>
     internal TimeSpan DelayAfter(int attempts) =>
         TimeSpan.FromSeconds(
             Math.Min(MaxRetryDelay.TotalSeconds, RetryDelay.TotalSeconds * Math.Pow(2, Math.Min(attempts - 1, 60)))

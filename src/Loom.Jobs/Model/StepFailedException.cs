@@ -1,24 +1,28 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// A step or a child has failed for good, or no signal has come in time. Each replay of the workflow gets it at the same
-/// place. If the workflow does not catch it, the job is undone, and ends as dead.
+/// A step or a child has failed for good, or no signal has come in time. Each replay of the workflow gets it at the
+/// same place. If the workflow does not catch it, the job is undone, and ends as dead.
 /// </summary>
 /// <param name="stepName">The name that the workflow has given.</param>
 /// <param name="message">What has happened.</param>
 public sealed class StepFailedException(string stepName, string message) : JobFailedException(message)
 {
-    /// <summary>The name of the step or the child. That of a wait for a signal is the signal's kind, '#' and a number.</summary>
+    /// <summary>
+    /// The name of the step or the child. That of a wait for a signal is the signal's kind, '#' and a number.
+    /// </summary>
     public string StepName => stepName;
 
     /// <inheritdoc cref="StepRecord.Causes"/>
     internal string? Causes { get; init; }
 
     /// <summary>
-    /// Tells why the call has failed. The step's own exception is not stored, so <see cref="Exception.InnerException"/> is
-    /// always null. A wait that has timed out is caused by <see cref="TimeoutException"/>.
+    /// Tells why the call has failed. The step's own exception is not stored, so <see cref="Exception.InnerException"/>
+    /// is always null. A wait that has timed out is caused by <see cref="TimeoutException"/>.
     /// </summary>
-    /// <typeparam name="TException">A type that the last attempt may have thrown. Its base types and inner exceptions count too.</typeparam>
+    /// <typeparam name="TException">
+    /// A type that the last attempt may have thrown. Its base types and inner exceptions count too.
+    /// </typeparam>
     /// <example>
     /// <code>
     /// try
@@ -34,7 +38,9 @@ public sealed class StepFailedException(string stepName, string message) : JobFa
     public bool IsCausedBy<TException>()
         where TException : Exception => Causes?.Split(' ').Contains(typeof(TException).Name) == true;
 
-    /// <summary>The names of the types of an exception and of those inside it, with spaces between.</summary>
+    /// <summary>
+    /// Returns the names of the types and base types of an exception and of its inner exceptions, separated by spaces.
+    /// </summary>
     internal static string CausesOf(Exception exception)
     {
         const int MaxDepth = 8;

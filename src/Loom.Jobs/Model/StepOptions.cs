@@ -10,7 +10,8 @@ public sealed record StepOptions
     public int? MaxAttempts { get; init; }
 
     /// <summary>
-    /// How long one attempt may take before its token is cancelled and it has failed, at most 40 days. By default there is no limit.
+    /// How long one attempt may take before its token is cancelled and it has failed, at most 40 days. By default there
+    /// is no limit.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
 }

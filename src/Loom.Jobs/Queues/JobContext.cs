@@ -57,7 +57,7 @@ public sealed partial class JobContext
 
     internal HeldJob Held { get; }
 
-    /// <summary>The worker stops, so no further step begins.</summary>
+    /// <summary>Cancelled when the worker starts to stop. No further step starts after that.</summary>
     internal CancellationToken WorkerStop { get; }
 
     /// <summary>The services of the worker's host, or null if it has none.</summary>
@@ -66,15 +66,19 @@ public sealed partial class JobContext
     /// <summary>The workflow that the handler has run, or null if it has run none.</summary>
     internal WorkflowRun? Workflow { get; private set; }
 
-    /// <summary>The handler tried to complete or fail the job, with or without success.</summary>
+    /// <summary>Whether the handler has tried to complete, fail or postpone the job, with or without success.</summary>
     internal bool TriedToEnd { get; private set; }
 
-    /// <summary>If the handler throws this on, it has a mistake, which no further attempt mends.</summary>
+    /// <summary>
+    /// The exception with which <see cref="SetResult"/> has refused a value, or null. If the handler does not catch it,
+    /// the job is dead at once, because no retry would help.
+    /// </summary>
     internal NotSupportedException? RefusedResult { get; private set; }
 
     /// <summary>
-    /// Runs this job as a workflow with durable steps. It is for a worker without a host: <c>AddJobHandler</c> calls it for
-    /// each <see cref="IWorkflow{TJob}"/>. The handler should do nothing else, because it is called for each replay.
+    /// Runs this job as a workflow with durable steps. It is for a worker without a host: <c>AddJobHandler</c> calls it
+    /// for each <see cref="IWorkflow{TJob}"/>. The handler should do nothing else, because it is called for each
+    /// replay.
     /// </summary>
     /// <param name="workflow">As <see cref="IWorkflow{TJob}.RunAsync"/>.</param>
     /// <param name="version">As <see cref="JobVersionAttribute"/>.</param>
@@ -157,7 +161,10 @@ public sealed partial class JobContext
     ) => SaveAsync(progress, build ?? throw new ArgumentNullException(nameof(build)), cancellationToken);
 
     /// <inheritdoc cref="HeartbeatAsync{T}(T, Action{LoomTransaction}, CancellationToken)"/>
-    /// <remarks>The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is refused.</remarks>
+    /// <remarks>
+    /// The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is
+    /// refused.
+    /// </remarks>
     public Task HeartbeatAsync<T, TIgnored>(
         T progress,
         Func<LoomTransaction, TIgnored> build,
@@ -199,7 +206,10 @@ public sealed partial class JobContext
         CompleteWithAsync(build, cancellationToken);
 
     /// <inheritdoc cref="CompleteAsync(Action{LoomTransaction}, CancellationToken)"/>
-    /// <remarks>The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is refused.</remarks>
+    /// <remarks>
+    /// The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is
+    /// refused.
+    /// </remarks>
     public Task CompleteAsync<TIgnored>(
         Func<LoomTransaction, TIgnored> build,
         CancellationToken cancellationToken = default
@@ -263,14 +273,17 @@ public sealed partial class JobContext
 
     internal RunEnd Completion() => RunEnd.Completed(result, hasUndo: false, Held.Worker.Options.DoneRetention);
 
-    /// <summary>The end of an attempt that has failed.</summary>
+    /// <summary>
+    /// Returns the end of an attempt that has failed, with the time of the next attempt if the job has one left.
+    /// </summary>
     internal RunEnd Failure(string error, Exception? cause)
     {
-        // A run that undoes is no attempt, so its claim has not counted it.
+        // A run that undoes the job is not an attempt, so its claim has not counted it.
         int attempts = Held.HasProgressed ? 1 : Held.Record.Attempts + (Held.Record.EndsAs is null ? 0 : 1);
         DateTimeOffset? retryAt = Held.Worker.RetryAt(Info with { Error = error, Attempts = attempts }, cause);
 
-        // This failure is that of a middleware or of the store. It says nothing about the steps, so it undoes none.
+        // A workflow handles the failures of its steps itself, so this one comes from a middleware or from the store.
+        // It says nothing about the steps, so none is undone.
         if (retryAt is null && (Held.Record.HasSteps || Held.WroteSteps))
         {
             return RunEnd.PutAside(error, hasUndo: true);
@@ -281,7 +294,7 @@ public sealed partial class JobContext
         );
     }
 
-    /// <summary>Reads what is not in the record.</summary>
+    /// <summary>Reads the job's progress, and its payload if that is too large for the record.</summary>
     internal async ValueTask LoadAsync()
     {
         if (Held.Record is { HasPayload: false, HasProgress: false })
@@ -295,15 +308,20 @@ public sealed partial class JobContext
                 (_, OperationResult[] read, _) = await Held
                     .Reads.JobAsync(Id, [data.Get(JobWrites.Payload), data.Get(JobWrites.Progress)], Held.Token)
                     .ConfigureAwait(false);
-                Payload = Held.Record.HasPayload
-                    ? (JobReads.PairOf(read[0]) ?? throw StepRecord.Lost(JobWrites.Payload)).Value
-                    : Payload;
+                if (Held.Record.HasPayload)
+                {
+                    Payload = (JobReads.PairOf(read[0]) ?? throw StepRecord.Lost(JobWrites.Payload)).Value;
+                }
+
                 Progress = JobReads.PairOf(read[1])?.Value ?? default;
             })
             .ConfigureAwait(false);
     }
 
-    /// <summary>A lambda that returns a value also converts to an action, which would drop an unfinished task in silence.</summary>
+    /// <summary>
+    /// Wraps a function with a result as an action, which throws if that result is an unfinished task. Without this,
+    /// such a lambda would convert to an action by itself, and its task would be dropped silently.
+    /// </summary>
     internal static Action<LoomTransaction> WithoutResult<TIgnored>(Func<LoomTransaction, TIgnored> build)
     {
         ArgumentNullException.ThrowIfNull(build);
@@ -317,12 +335,16 @@ public sealed partial class JobContext
     {
         RequireNoWorkflow(isCompletion);
 
-        // Also if the build throws: a handler that swallows that must not complete its job without its results.
+        // Set this first, in case the caller's function throws. A handler that swallows that exception must not
+        // complete its job without its writes.
         TriedToEnd = true;
         return CommitAsync(build, (own, ct) => Held.EndAsync(end(), own, ct), token);
     }
 
-    /// <summary>A middleware may fail or postpone a job whose workflow it has not run. It must not complete one that is half done.</summary>
+    /// <summary>
+    /// Throws if only the job's workflow may end it. A middleware may fail or postpone a job whose workflow it has not
+    /// run, but must not complete a job that is half done.
+    /// </summary>
     private void RequireNoWorkflow(bool isCompletion)
     {
         if (Workflow is not null || (isCompletion && Held.Record.HasSteps))
@@ -361,7 +383,7 @@ public sealed partial class JobContext
                 .TransactAsync(own with { Success = [.. own.Success, put] }, null, ct)
                 .ConfigureAwait(false);
 
-            // It fails if a key that the function has read has changed. The function then runs again.
+            // The write fails if a key that the function has read has changed. The function then runs again.
             if (saved.Succeeded)
             {
                 Held.HasProgressed |= !Progress.Span.SequenceEqual(bytes);

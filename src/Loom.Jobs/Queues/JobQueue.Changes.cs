@@ -2,13 +2,17 @@ using Loom.Store.Records;
 
 namespace Loom.Jobs;
 
-// The two ways to change one job: by itself, and in the caller's transaction.
+// The two ways to change one job: in a transaction of its own, or as part of the caller's transaction.
 public sealed partial class JobQueue
 {
     // A change is tried again only when the job has changed between its read and its write.
     private const int MaxTries = 100;
 
-    /// <summary>Stores the record that a function makes of a job. It returns false, and writes nothing, if the job is unknown or the function gives null.</summary>
+    /// <summary>
+    /// Reads a job, and stores the record that a function makes of it. If the job changes in between, the function runs
+    /// again.
+    /// </summary>
+    /// <returns>False if the job is unknown or the function returns null. Nothing is written then.</returns>
     internal Task<bool> ChangeAsync(string id, Func<JobRecord, JobRecord?> change, CancellationToken token) =>
         ChangeAsync(id, job => job is null ? null : MoveOf(job, change(job.Record)), token);
 
@@ -36,7 +40,10 @@ public sealed partial class JobQueue
         throw JobErrors.KeepsChanging($"The job {id}", MaxTries);
     }
 
-    /// <summary>The transaction reads the job, so it runs again if the job changes before the commit.</summary>
+    /// <summary>
+    /// Adds the change of a job to the caller's transaction. That transaction reads the job, so it runs again if the
+    /// job changes before the commit.
+    /// </summary>
     private Task PlanAsync(
         LoomTransaction transaction,
         string id,

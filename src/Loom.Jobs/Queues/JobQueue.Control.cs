@@ -1,6 +1,6 @@
 namespace Loom.Jobs;
 
-// What an operator does to jobs, and to the whole queue.
+// The calls with which an operator retries, cancels or deletes jobs, and pauses or limits the whole queue.
 public sealed partial class JobQueue
 {
     /// <summary>
@@ -51,10 +51,9 @@ public sealed partial class JobQueue
         );
 
     /// <summary>
-    /// Cancels a job, so that it is never completed. None of its descendants begins after this. A workflow gets a
+    /// Cancels a job, so that it is never completed. None of its descendants starts after this. A workflow gets a
     /// <see cref="JobCanceledException"/>, and its steps are undone. Any other handler has its token cancelled, and its
-    /// job counts as running until it returns. Use
-    /// <see cref="WaitForCompletionAsync"/> to wait for all that.
+    /// job counts as running until it returns. Use <see cref="WaitForCompletionAsync"/> to wait for all that.
     /// </summary>
     /// <returns>False if the job is unknown, has ended, or is already being undone. Nothing has changed then.</returns>
     /// <remarks>
@@ -96,16 +95,16 @@ public sealed partial class JobQueue
         ChangeAsync(id, job => job is { Record.IsOpen: false } ? ForgetOf(job) : null, cancellationToken);
 
     /// <summary>
-    /// Cancels all jobs that matched the filter when the call began. This takes several transactions, so call it again
-    /// after an error.
+    /// Cancels all jobs that matched the filter when the call started. This takes several transactions, so call it
+    /// again after an error.
     /// </summary>
     /// <returns>The number of cancelled jobs. After a change of leader, more may have been cancelled.</returns>
     public Task<long> CancelAllAsync(JobFilter filter, CancellationToken cancellationToken = default) =>
         ChangeAllAsync(filter, CancelOf, cancellationToken);
 
     /// <summary>
-    /// Retries all jobs that matched the filter when the call began. This takes several transactions, so call it again
-    /// after an error.
+    /// Retries all jobs that matched the filter when the call started. This takes several transactions, so call it
+    /// again after an error.
     /// </summary>
     /// <returns>The number of retried jobs. After a change of leader, more may have been retried.</returns>
     /// <exception cref="ArgumentException">The filter has no state.</exception>
@@ -113,7 +112,7 @@ public sealed partial class JobQueue
         ChangeAllAsync(WithState(filter), RetryOf, cancellationToken);
 
     /// <summary>
-    /// Deletes all jobs that matched the filter when the call began, without undoing anything. This takes several
+    /// Deletes all jobs that matched the filter when the call started, without undoing anything. This takes several
     /// transactions, so call it again after an error.
     /// </summary>
     /// <returns>The number of deleted jobs. After a change of leader, more may have been deleted.</returns>
@@ -149,7 +148,7 @@ public sealed partial class JobQueue
     public Task SetConcurrencyLimitAsync(int? limit, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(limit ?? 1, 1, nameof(limit));
-        return ControlAsync(QueueControl.Limit, limit is { } most ? [most] : null, cancellationToken);
+        return ControlAsync(QueueControl.Limit, limit is { } max ? [max] : null, cancellationToken);
     }
 
     /// <summary>
@@ -163,7 +162,7 @@ public sealed partial class JobQueue
         JobOptions.CheckTimeout(rate?.Period, nameof(rate));
         return ControlAsync(
             QueueControl.Rate,
-            rate is { } most ? [most.Count, most.Period.Ticks] : null,
+            rate is { } max ? [max.Count, max.Period.Ticks] : null,
             cancellationToken
         );
     }
@@ -200,7 +199,10 @@ public sealed partial class JobQueue
         );
     }
 
-    /// <summary>A job that waits to take this one's place goes too. A job that was put aside with its steps is undone now.</summary>
+    /// <summary>
+    /// Returns the writes that cancel a job, or null if there is nothing to cancel. They also drop a job that waits to
+    /// replace this one. A dead job whose steps were not undone is revived, so that they are undone now.
+    /// </summary>
     private List<Operation>? CancelOf(StoredJob? job)
     {
         JobRecord? open = job?.Record switch
@@ -212,6 +214,10 @@ public sealed partial class JobQueue
         return open is null ? null : MoveOf(job!, open.Stopping(JobState.Cancelled) with { Next = default });
     }
 
+    /// <summary>
+    /// Returns the writes that delete a job. It returns null if the job is unknown or running, or is waiting and has
+    /// steps or a parent.
+    /// </summary>
     private List<Operation>? ForgetOf(StoredJob? job) =>
         job?.Record is { IsOpen: false } or { State: JobState.Waiting, HasSteps: false, ParentData: null }
             ? JobWrites.Move(Keys, job.Id, job, null, time.GetUtcNow())
@@ -239,7 +245,7 @@ public sealed partial class JobQueue
 
         return changed;
 
-        // A job that has changed meanwhile may still match.
+        // A job that has changed since it was listed may still match the filter, so it is read again.
         async Task<bool> OneAsync(StoredJob job) =>
             change(job) is { } writes
             && (

@@ -3,7 +3,7 @@ using Loom.Store.Model;
 
 namespace Loom.Jobs;
 
-// The ways into the queue.
+// The calls that enqueue jobs.
 public sealed partial class JobQueue
 {
     /// <summary>
@@ -77,7 +77,7 @@ public sealed partial class JobQueue
         CancellationToken cancellationToken = default
     )
     {
-        // Wrong arguments are refused before the wait.
+        // Prepare the job first, so that invalid arguments throw before we wait for the cluster's date.
         NewJob job = Prepare(payload, options);
         if (LacksDateFor(options))
         {
@@ -161,9 +161,11 @@ public sealed partial class JobQueue
         }
     }
 
-    /// <summary>Refuses a kind that the host does not handle in this queue.</summary>
-    /// <param name="kind">The job's.</param>
-    /// <param name="escape">What the caller does for a kind that only other servers handle.</param>
+    /// <summary>
+    /// Throws if a job of this kind would probably wait for ever, because the host has no handler for it in this queue.
+    /// </summary>
+    /// <param name="kind">The kind of the job.</param>
+    /// <param name="escape">The advice in the message for a kind that only other servers handle.</param>
     internal void RequireKnown(string kind, string escape = "enqueue through new JobQueue(store, queue)")
     {
         if (QueuesOfKinds?[kind].FirstOrDefault() is { } other)
@@ -183,16 +185,16 @@ public sealed partial class JobQueue
         }
     }
 
-    /// <summary>The enqueue as a value.</summary>
+    /// <summary>Checks the arguments of an enqueue, and returns the new job. It writes nothing.</summary>
     internal NewJob Prepare<T>(T payload, JobOptions? options)
     {
-        // First, so that a token in place of the payload gets its own advice.
+        // Serialize first, so that a CancellationToken that was passed as the payload gets its own error message.
         ReadOnlyMemory<byte> bytes = ToBytes(payload);
         options = JobKindAttribute.Add<T>(options);
         RequireKnown(options.Kind!);
         if (options is { ReplaceExisting: true, Id: { } id } && StepAttempt.Of(Name, id) is not null)
         {
-            // The successor would escape a cancel, and lose the unread signals.
+            // The replacement would escape a cancel of this job, and the unread signals would be lost.
             throw new WorkflowFaultException(
                 "A step cannot replace its own job. Nothing was written. Await job.ContinueAsNewAsync in the workflow."
             );
@@ -201,7 +203,10 @@ public sealed partial class JobQueue
         return NewJob.Of(options.Id, options.ToRecord(time.GetUtcNow()), bytes);
     }
 
-    /// <summary>A store that has not heard its quorum has only the date of this machine (T6). A job without times needs none.</summary>
+    /// <summary>
+    /// Returns whether the options need the cluster's date, and the store does not know it yet. Until it has heard its
+    /// quorum, a store has only the date of this machine (rule T6). A job without a delay or a date needs none.
+    /// </summary>
     private bool LacksDateFor(JobOptions? options) =>
         (options?.Delay > TimeSpan.Zero || options?.RunAt is not null || options?.Deadline is not null)
         && store is not null
@@ -213,9 +218,13 @@ public sealed partial class JobQueue
         old is { Record.AwaitsUndo: true } ? null : [JobWrites.MarkAsEnqueue(Keys, job.Id), .. AddOf(job, old)];
 
     /// <summary>
-    /// A job with its own id goes alone: the branch of a whole transaction survives a retry, and its results do not (P2). So
-    /// does one with an order, which an entry that is sent later must not pass.
+    /// Adds a job unless its id is taken, and returns whether it was added. Concurrent enqueues are normally batched.
     /// </summary>
+    /// <remarks>
+    /// A job with its own id is sent alone. If a transaction has to be sent again, the store tells whether it has
+    /// succeeded as a whole, but not which of its parts have (rule P2). A job with an order key is sent alone too,
+    /// because a later batch could overtake its own.
+    /// </remarks>
     private async ValueTask<bool> AddAsync(NewJob job, CancellationToken token)
     {
         Transaction add = JobWrites.AddIfFree(Keys, job);
@@ -229,7 +238,10 @@ public sealed partial class JobQueue
         return true;
     }
 
-    /// <summary>After a response without results. The entry was applied, so a fault of this read must not say otherwise.</summary>
+    /// <summary>
+    /// Reads whether a job was added, after a response that only confirms that the transaction was applied. An error of
+    /// this read becomes an unknown outcome, because it must not suggest that nothing was enqueued.
+    /// </summary>
     private async ValueTask<bool> IsStoredAsync(NewJob job, CancellationToken token)
     {
         try

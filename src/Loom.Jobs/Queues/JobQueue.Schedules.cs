@@ -5,7 +5,8 @@ namespace Loom.Jobs;
 
 public sealed partial class JobQueue
 {
-    // A server that is more versions behind puts its schedule back.
+    // How many declared definitions of a schedule are remembered. A server whose definition is older than all of them
+    // stores it again.
     private const int DefinitionsKept = 100;
 
     /// <summary>
@@ -63,8 +64,14 @@ public sealed partial class JobQueue
         )!;
     }
 
-    /// <summary>Stores a definition unless a host has declared it before (J9).</summary>
-    /// <returns>False: it was changed or removed since, and stays so.</returns>
+    /// <summary>
+    /// Stores a host's definition of a schedule, unless a host has declared the same definition before. So an old
+    /// server that restarts does not undo a later change (rule J9).
+    /// </summary>
+    /// <returns>
+    /// Whether the stored schedule now has this definition. It is false if the schedule was changed or removed after
+    /// that earlier declaration.
+    /// </returns>
     internal async ValueTask<bool> DeclareAsync(JobSchedule schedule, CancellationToken token)
     {
         JobSchedule asked = Timetable.Checked(
@@ -113,7 +120,9 @@ public sealed partial class JobQueue
             .ToListAsync(cancellationToken)
             .ConfigureAwait(false);
 
-    /// <summary>The write that enqueues a job of a schedule now. Null: there is no such schedule.</summary>
+    /// <summary>
+    /// Returns the transaction that enqueues an extra job of a schedule now, or null if there is no such schedule.
+    /// </summary>
     internal async ValueTask<Transaction?> PrepareTriggerAsync(string name, CancellationToken token)
     {
         TransactionResult read = await run(new([], [Keys.Schedule.Get(name)], []), token).ConfigureAwait(false);
@@ -122,7 +131,11 @@ public sealed partial class JobQueue
             : null;
     }
 
-    /// <summary>Returns the schedule as it is stored afterwards. With the hash of a declaration, it stores that only once.</summary>
+    /// <summary>
+    /// Changes a schedule with a function, and returns the schedule as it is stored afterwards. If
+    /// <paramref name="hash"/> is set, the change is a host's declaration, and is skipped if that hash was declared
+    /// before.
+    /// </summary>
     private async ValueTask<JobSchedule?> StoreAsync(
         string name,
         Func<JobSchedule?, JobSchedule?> change,
@@ -134,10 +147,12 @@ public sealed partial class JobQueue
         {
             TransactionResult read = await run(new([], [Keys.Schedule.Get(name), Keys.Declared.Get(name)], []), token)
                 .ConfigureAwait(false);
-            (KeyValue? pair, KeyValue? declared) = (JobReads.PairOf(read.Results[0]), JobReads.PairOf(read.Results[1]));
+            KeyValue? pair = JobReads.PairOf(read.Results[0]);
+            KeyValue? declared = JobReads.PairOf(read.Results[1]);
             JobSchedule? stored = pair is null ? null : Timetable.Read(name, pair.Value);
 
-            // Only after the read does a store that has just opened know the date of the cluster (T6).
+            // The function runs after the read, because only then does a store that has just opened know the cluster's
+            // date (rule T6).
             JobSchedule? wanted = change(stored);
             string[] earlier = declared is null ? [] : Encoding.ASCII.GetString(declared.Value.Span).Split(' ');
             if (wanted is null || (hash is null ? wanted == stored : earlier.Contains(hash)))

@@ -2,24 +2,31 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Jobs;
 
-// Signals: typed messages that wait in a job's data until its workflow takes them (J11).
+// Signals are typed messages that wait in a job's data until its workflow takes them (rule J11).
 public sealed partial class JobQueue
 {
-    /// <summary>A job keeps two such groups, so it knows the ids of at least this many of its last signals.</summary>
+    /// <summary>
+    /// The ids of signals are stored and deleted in groups of this size. A job keeps the last two groups, so it knows
+    /// the ids of at least this many signals.
+    /// </summary>
     private const int IdsInGroup = 1000;
 
     /// <summary>
-    /// Sends a job a message that its workflow reads with <see cref="WorkflowContext.WaitForSignalAsync"/>. Each signal is
-    /// delivered once, in the order of sending. One that arrives before its wait is kept.
+    /// Sends a job a message that its workflow reads with <see cref="WorkflowContext.WaitForSignalAsync"/>. Each signal
+    /// is delivered once, in the order of sending. One that arrives before its wait is kept.
     /// </summary>
     /// <param name="id">The id of the job.</param>
-    /// <param name="signal">The message. Only a wait for the same type gets it (see <see cref="JobKindAttribute"/>).</param>
+    /// <param name="signal">
+    /// The message. Only a wait for the same type gets it (see <see cref="JobKindAttribute"/>).
+    /// </param>
     /// <param name="signalId">
-    /// Makes the call safe to repeat: the job ignores a signal with the id of one of its last 1,000. Without it, each call is a new signal.
+    /// Makes the call safe to repeat: the job ignores a signal with the id of one of its last 1,000. Without it, each
+    /// call is a new signal.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <exception cref="LoomException">
-    /// SignalRefused, if the job is unknown, has ended, is being undone, or has 1,000 unread signals. Nothing was applied.
+    /// SignalRefused, if the job is unknown, has ended, is being undone, or has 1,000 unread signals. Nothing was
+    /// applied.
     /// </exception>
     public Task SignalAsync<T>(
         string id,
@@ -34,9 +41,9 @@ public sealed partial class JobQueue
         SignalAsync(id, signal, signalId: null, cancellationToken);
 
     /// <summary>
-    /// Sends a job a message, and first enqueues that job if it does not exist, is done or was cancelled. If the workflow returns before
-    /// it has read the message, it starts again with this payload. Only a cancel drops unread signals.
-    /// So one job for each customer can handle all of that customer's messages.
+    /// Sends a job a message, and first enqueues that job if it does not exist, is done or was cancelled. If the
+    /// workflow returns before it has read the message, it starts again with this payload. Only a cancel drops unread
+    /// signals. So one job for each customer can handle all of that customer's messages.
     /// </summary>
     /// <param name="payload">The payload, in case the job must be started.</param>
     /// <param name="options">The options of that job. They must have an <see cref="JobOptions.Id"/>.</param>
@@ -44,7 +51,8 @@ public sealed partial class JobQueue
     /// <param name="signalId">Makes the call safe to repeat: the job ignores a second signal with this id.</param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <exception cref="LoomException">
-    /// SignalRefused, if the job is of another kind, is dead, is being undone, or has 1,000 unread signals. Nothing was applied.
+    /// SignalRefused, if the job is of another kind, is dead, is being undone, or has 1,000 unread signals. Nothing was
+    /// applied.
     /// </exception>
     public Task SignalOrEnqueueAsync<TJob, T>(
         TJob payload,
@@ -61,8 +69,8 @@ public sealed partial class JobQueue
     }
 
     /// <summary>
-    /// Sends a signal to a job as part of a transaction. If <c>SignalAsync</c> would refuse the signal, the whole commit
-    /// fails with that error.
+    /// Sends a signal to a job as part of a transaction. If <c>SignalAsync</c> would refuse the signal, the whole
+    /// commit fails with that error.
     /// </summary>
     public void Signal<T>(LoomTransaction transaction, string id, T signal, string? signalId = null)
     {
@@ -77,7 +85,9 @@ public sealed partial class JobQueue
         });
     }
 
-    /// <summary>For an operator, who names the kind and gives the JSON.</summary>
+    /// <summary>
+    /// Sends a signal whose type is not at hand, for an operator who names its kind and passes its JSON.
+    /// </summary>
     internal Task SignalJsonAsync(
         string id,
         string kind,
@@ -99,7 +109,10 @@ public sealed partial class JobQueue
         return new Sending(id, JobKindAttribute.OfSignal<T>(), ToBytes(signal).ToArray(), signalId);
     }
 
-    /// <summary>Each sender rewrites the job's record, so that condition also protects what else it has read.</summary>
+    /// <summary>
+    /// Reads the job and writes the signal, and starts over if the job has changed in between. Each sender rewrites the
+    /// job's record, so the condition on that record also protects the count and the ids that were read.
+    /// </summary>
     private async Task SendAsync(Sending sending, CancellationToken token)
     {
         for (int tries = 0; tries < MaxTries; tries++)
@@ -119,7 +132,10 @@ public sealed partial class JobQueue
         throw JobErrors.KeepsChanging($"The job {sending.JobId}", MaxTries);
     }
 
-    /// <summary>Counts the unread signals, and then looks for the signal's id in the present group of ids and the one before.</summary>
+    /// <summary>
+    /// Returns the reads that a send needs. The first counts the unread signals, and the others look for the signal's
+    /// id in the current group of ids and in the one before.
+    /// </summary>
     private RangeQuery[] ReadsFor(Sending sending, StoredJob? job)
     {
         if (job?.Record is not { Signals: > 0 } record)
@@ -135,6 +151,10 @@ public sealed partial class JobQueue
         return [.. ids.Prepend(Keys.SignalsOf(record).All).Select(range => new RangeQuery(range) { CountOnly = true })];
     }
 
+    /// <summary>
+    /// Returns the writes that store a signal and wake its job, or start the job if the sender has asked for that. It
+    /// returns none if the signal's id is already known.
+    /// </summary>
     private List<Operation> SignalWrites(Sending sending, StoredJob? job, RangeResult[] counts)
     {
         if (counts.Skip(1).Any(id => id.TotalCount > 0))
@@ -151,15 +171,35 @@ public sealed partial class JobQueue
         }
 
         bool restarts = starts && job?.Record.Kind == sending.Start!.Record.Kind;
-        JobRecord record =
-            !starts ? job!.Record.Woken(now)
-            : restarts ? sending.Start!.Record.InPlaceOf(job!.Record)
-            : sending.Start!.Record;
+        JobRecord record;
+        if (!starts)
+        {
+            record = job!.Record.Woken(now);
+        }
+        else if (restarts)
+        {
+            record = sending.Start!.Record.InPlaceOf(job!.Record);
+        }
+        else
+        {
+            record = sending.Start!.Record;
+        }
+
         record = record with { HasJournal = true, Signals = record.Signals + 1 };
-        List<Operation> writes =
-            !starts ? MoveOf(job!, record)!
-            : restarts ? RestartOf(job!, record, sending.Start!.Payload)
-            : ReplaceOf(sending.Start! with { Record = record }, job)!;
+        List<Operation> writes;
+        if (!starts)
+        {
+            writes = MoveOf(job!, record)!;
+        }
+        else if (restarts)
+        {
+            writes = RestartOf(job!, record, sending.Start!.Payload);
+        }
+        else
+        {
+            writes = ReplaceOf(sending.Start! with { Record = record }, job)!;
+        }
+
         SignalRecord signal = new()
         {
             Kind = sending.Kind,
@@ -183,7 +223,10 @@ public sealed partial class JobQueue
         return writes;
     }
 
-    /// <summary>Starts a job that has ended again. It keeps the ids of its signals.</summary>
+    /// <summary>
+    /// Returns the writes that start an ended job again. The job drops its old unread signals, but keeps the ids of its
+    /// signals.
+    /// </summary>
     private List<Operation> RestartOf(StoredJob ended, JobRecord record, ReadOnlyMemory<byte> payload)
     {
         List<Operation> writes = [JobWrites.MarkAsEnqueue(Keys, ended.Id), .. MoveOf(ended, record)!];
@@ -202,10 +245,13 @@ public sealed partial class JobQueue
     {
         if (job is not { IsOpen: true, EndsAs: null })
         {
-            return job is null ? "The queue has no such job. Check the id and the queue"
-                : job.State == JobState.Dead
-                    ? "The job is dead, and keeps the signals that it has. Retry it, or remove it"
-                : "The job has ended, or is being undone";
+            return job switch
+            {
+                null => "The queue has no such job. Check the id and the queue",
+                { State: JobState.Dead } =>
+                    "The job is dead, and keeps the signals that it has. Retry it, or remove it",
+                _ => "The job has ended, or is being undone",
+            };
         }
 
         if (sending.Start is { } start && start.Record.Kind != job.Kind)
@@ -220,7 +266,10 @@ public sealed partial class JobQueue
 
     private sealed record Sending(string JobId, string Kind, ReadOnlyMemory<byte> Value, string? SignalId)
     {
-        /// <summary>The job to enqueue if there is none to take the signal.</summary>
+        /// <summary>
+        /// The job to enqueue if there is none to take the signal. It is null if the signal must be refused in that
+        /// case.
+        /// </summary>
         public NewJob? Start { get; init; }
     }
 }

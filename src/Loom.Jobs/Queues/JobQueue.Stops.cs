@@ -1,23 +1,29 @@
 namespace Loom.Jobs;
 
-// How a stop reaches the descendants of a job, and how an operator ends one by force (J13).
+// How a stop reaches the descendants of a job, and how an operator ends a job by force (rule J13).
 public sealed partial class JobQueue
 {
     /// <summary>
-    /// Ends a job and all its descendants by force, where a cancel does not end it. Their workers lose them at once, and
-    /// no <c>catch</c> or <c>finally</c> of a workflow runs. A handler or a step that ignores its token may still run, but
-    /// its fenced writes are refused. After an error, call it again.
+    /// Ends a job and all its descendants by force, where a cancel does not end it. Their workers lose them at once,
+    /// and no <c>catch</c> or <c>finally</c> of a workflow runs. A handler or a step that ignores its token may still
+    /// run, but its fenced writes are refused. After an error, call it again.
     /// </summary>
-    /// <param name="id">The id of the job. It may be waiting, running, or dead with steps that await their undo.</param>
+    /// <param name="id">
+    /// The id of the job. It may be waiting, running, or dead with steps that await their undo.
+    /// </param>
     /// <param name="undo">
-    /// Whether the undos of its steps still run, which needs a worker. Without them, the job has ended when this returns.
+    /// Whether the undos of its steps still run, which needs a worker. Without them, the job has ended when this
+    /// returns.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <returns>False if the job is unknown, or has ended and owes no undo. Nothing has changed then.</returns>
     public Task<bool> TerminateAsync(string id, bool undo, CancellationToken cancellationToken = default) =>
         TerminateAsync(id, nonce: null, undo ? JobTermination.WithUndo : JobTermination.WithoutUndo, cancellationToken);
 
-    /// <summary>Stops the open children of a job that is stopped. Those that it has called to clean up go on, unless it was ended by force.</summary>
+    /// <summary>
+    /// Stops the open children of a stopped job. Children that the job has called to clean up keep running, unless the
+    /// job was ended by force.
+    /// </summary>
     internal async Task StopChildrenAsync(string id, JobRecord parent, CancellationToken token)
     {
         StepEntries entries = new();
@@ -45,7 +51,10 @@ public sealed partial class JobQueue
         }
     }
 
-    /// <summary>Lets the waiting jobs of a kind run that an older version of its workflow has left. The new one may wait differently.</summary>
+    /// <summary>
+    /// Wakes the jobs of a kind that an older version of their workflow has suspended, because the new version may wait
+    /// differently.
+    /// </summary>
     internal Task WakeOlderAsync(string kind, int version, CancellationToken token) =>
         ChangeAllAsync(
             new JobFilter { State = JobState.Waiting, Kind = kind },
@@ -56,7 +65,11 @@ public sealed partial class JobQueue
             token
         );
 
-    /// <summary>The job ends last, so that a call which fails in between leaves a job that a worker finishes.</summary>
+    /// <summary>
+    /// Marks a job as ended by force, passes that on to its children, and then ends the job if it needs no undo. The
+    /// job ends last, so that a call which fails in between leaves a job that a worker finishes.
+    /// <paramref name="nonce"/> is set only when a parent passes this on to its child.
+    /// </summary>
     private async Task<bool> TerminateAsync(string id, long? nonce, JobTermination how, CancellationToken token)
     {
         JobRecord? marked = null;
@@ -89,7 +102,8 @@ public sealed partial class JobQueue
 
             if (nonce is not null && job.Record.Termination >= how)
             {
-                // Its parent has passed this on before. A second time would take the job from the worker that undoes it.
+                // The parent has passed this on before. Marking the child again would take it from the worker that
+                // undoes it.
                 marked = job.Record;
                 return [];
             }

@@ -18,7 +18,7 @@ public sealed partial class JobQueue
     private readonly TransactionRunner run;
     private readonly TimeProvider time;
 
-    // Null where Loom's own tools reach the queue through transactions alone.
+    // This is null if one of Loom's own tools reaches the queue only through transactions.
     private readonly ILoomStore? store;
 
     /// <summary>
@@ -29,10 +29,10 @@ public sealed partial class JobQueue
     public JobQueue(ILoomStore store, string queue)
         : this(RunnerOf(store), queue, store.Time) => this.store = store;
 
-    /// <summary>A queue that is reached through transactions. It writes nothing yet.</summary>
+    /// <summary>Opens a queue that is reached only through transactions. This does not contact the cluster.</summary>
     /// <param name="run">Runs the transactions.</param>
     /// <param name="queue">The queue's name: 1 to 200 characters, without '/'.</param>
-    /// <param name="time">The wall clock for delays and schedules. Default: the system's.</param>
+    /// <param name="time">The clock for delays and schedules. The default is the system's.</param>
     internal JobQueue(TransactionRunner run, string queue, TimeProvider? time = null)
     {
         ArgumentNullException.ThrowIfNull(run);
@@ -42,13 +42,19 @@ public sealed partial class JobQueue
         Reads = new JobReads(run, Keys);
     }
 
-    /// <summary>The queue's name. Its keys begin with <c>loom/jobs/NAME/</c>.</summary>
+    /// <summary>The queue's name. Its keys start with <c>loom/jobs/NAME/</c>.</summary>
     public string Name => Keys.Queue;
 
-    /// <summary>The kinds that this host has handlers for. Others are refused. Null: all are taken.</summary>
+    /// <summary>
+    /// The kinds that this host handles in this queue. An enqueue of any other kind is refused. If it is null, this
+    /// check is off.
+    /// </summary>
     internal IReadOnlyCollection<string>? KnownKinds { get; init; }
 
-    /// <summary>For a queue without handlers in this host: the other queues that have one, by kind. Those kinds are refused.</summary>
+    /// <summary>
+    /// The other queues in which this host handles each kind. It is set only if the host has no handlers for this
+    /// queue, which then refuses those kinds.
+    /// </summary>
     internal ILookup<string, string>? QueuesOfKinds { get; init; }
 
     internal TimeProvider Time => time;
@@ -234,7 +240,10 @@ public sealed partial class JobQueue
     internal JobWorker OpenWorker(JobWorkerOptions? options = null) =>
         new(Store, this, (options ?? new JobWorkerOptions()).Checked());
 
-    /// <summary>For a host, which cannot wait for its handlers for ever.</summary>
+    /// <summary>
+    /// Runs a worker until <paramref name="stop"/> is cancelled. Once <paramref name="abandon"/> is cancelled too, it
+    /// no longer waits for its handlers. A host needs that, because its shutdown has a timeout.
+    /// </summary>
     internal async Task RunUntilAsync(
         Func<JobContext, CancellationToken, Task> handler,
         JobWorkerOptions? options,
@@ -257,7 +266,10 @@ public sealed partial class JobQueue
         return (transaction, token) => new(store.TransactAsync(transaction, null, token));
     }
 
-    /// <summary>The job is read again with its data, if it may have any.</summary>
+    /// <summary>
+    /// Returns the details of a job. If the job may have a separate payload or a progress, it is read again together
+    /// with them, so that all parts are of one revision.
+    /// </summary>
     private async ValueTask<JobDetails?> DetailsAsync(StoredJob? job, CancellationToken token)
     {
         OperationResult[] data = [];
@@ -272,7 +284,11 @@ public sealed partial class JobQueue
             (job, data, _) = await Reads
                 .JobAsync(job!.Id, [keys.Get(JobWrites.Payload), keys.Get(JobWrites.Progress)], token)
                 .ConfigureAwait(false);
-            data = job?.Record.Nonce == first.Nonce ? data : [];
+            if (job?.Record.Nonce != first.Nonce)
+            {
+                // The job was deleted or replaced meanwhile, so this data belongs to the old one.
+                data = [];
+            }
         }
 
         ReadOnlyMemory<byte>? Stored(int place) =>

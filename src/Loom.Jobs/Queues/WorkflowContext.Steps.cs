@@ -2,7 +2,8 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Jobs;
 
-// The calls that a job records (docs/embed/job-steps.md).
+// The calls that are recorded in the job's journal: steps, delays, waits for signals and children
+// (docs/embed/job-steps.md).
 public sealed partial class WorkflowContext
 {
     // How many waits the workflow has made for each kind of signal. Their numbers identify them in a replay.
@@ -20,9 +21,9 @@ public sealed partial class WorkflowContext
     /// stored, so give other systems <see cref="IdempotencyKey"/>.
     /// </param>
     /// <param name="undo">
-    /// The compensation. It runs if the job later fails for good, passes its deadline or is cancelled. An undo that takes
-    /// the result runs only for a step that has finished. One that takes none runs for each step that has begun, also if
-    /// it has failed or was cut short.
+    /// The compensation. It runs if the job later fails for good, passes its deadline or is cancelled. An undo that
+    /// takes the result runs only for a step that has finished. One that takes none runs for each step that has
+    /// started, even if it has failed or was interrupted.
     /// </param>
     /// <param name="options">
     /// The attempts and the timeout of the step.
@@ -111,7 +112,10 @@ public sealed partial class WorkflowContext
     public void CommitWithStep(Action<LoomTransaction> build) => CommitWithStep(AsAsync(build));
 
     /// <inheritdoc cref="CommitWithStep(Func{LoomTransaction, Task})"/>
-    /// <remarks>The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is refused.</remarks>
+    /// <remarks>
+    /// The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is
+    /// refused.
+    /// </remarks>
     public void CommitWithStep<TIgnored>(Func<LoomTransaction, TIgnored> build) =>
         CommitWithStep(JobContext.WithoutResult(build));
 
@@ -131,12 +135,18 @@ public sealed partial class WorkflowContext
     }
 
     /// <summary>
-    /// Waits durably for the next signal of a type, which a caller sends with <c>JobQueue.SignalAsync</c>. Each signal is
-    /// delivered once, in the order of sending, also if it arrived before the wait.
+    /// Waits durably for the next signal of a type, which a caller sends with <c>JobQueue.SignalAsync</c>. Each signal
+    /// is delivered once, in the order of sending, also if it arrived before the wait.
     /// </summary>
-    /// <param name="timeout">How long to wait from <see cref="UtcNow"/>: at most 100 years, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
-    /// <returns>The signal. A wait takes one only while you await it, so the loser of a <c>Task.WhenAny</c> takes none.</returns>
-    /// <exception cref="StepFailedException">No signal arrived in time. A later one is kept for the next wait.</exception>
+    /// <param name="timeout">
+    /// How long to wait from <see cref="UtcNow"/>: at most 100 years, or <see cref="Timeout.InfiniteTimeSpan"/>.
+    /// </param>
+    /// <returns>
+    /// The signal. A wait takes one only while you await it, so the loser of a <c>Task.WhenAny</c> takes none.
+    /// </returns>
+    /// <exception cref="StepFailedException">
+    /// No signal arrived in time. A later one is kept for the next wait.
+    /// </exception>
     /// <exception cref="JobCanceledException">The job was cancelled, or has passed its deadline.</exception>
     public Task<T> WaitForSignalAsync<T>(TimeSpan timeout)
     {
@@ -190,7 +200,8 @@ public sealed partial class WorkflowContext
             );
         }
 
-        JobKeys.CheckName(queue ??= Held.Keys.Queue, nameof(queue));
+        queue ??= Held.Keys.Queue;
+        JobKeys.CheckName(queue, nameof(queue));
         string id = Id + JobKeys.ChildSeparator + name;
         JobKeys.CheckId(id, nameof(name));
         string? orders = Held.Record.OrderKey is { } own
@@ -232,7 +243,10 @@ public sealed partial class WorkflowContext
     public Task CallChildAsync<TJob>(string name, TJob payload, JobOptions? options = null, string? queue = null) =>
         CallChildAsync<TJob, NoResult?>(name, payload, options, queue);
 
-    /// <summary>The time until a date that has passed is no error.</summary>
+    /// <summary>
+    /// Turns a negative wait into zero. It is not an error, because a workflow may compute the time until a date that
+    /// has passed.
+    /// </summary>
     private static TimeSpan NotNegative(TimeSpan wait) => wait < TimeSpan.Zero ? TimeSpan.Zero : wait;
 
     private Task<T> AddStep<T>(
@@ -261,6 +275,9 @@ public sealed partial class WorkflowContext
         );
     }
 
+    /// <summary>
+    /// Registers a call with the replay, and returns the task that the replay completes with the call's result.
+    /// </summary>
     private Task<T> Add<T>(StepCall call)
     {
         JobKeys.CheckNewId(call.Name, "name");
@@ -274,12 +291,21 @@ public sealed partial class WorkflowContext
                     Held.Store.JsonOptions
                 );
         call.End = (value, failure) =>
-            _ = failure is null ? end.TrySetResult(value is T typed ? typed : default!) : end.TrySetException(failure);
+        {
+            if (failure is null)
+            {
+                end.TrySetResult(value is T typed ? typed : default!);
+            }
+            else
+            {
+                end.TrySetException(failure);
+            }
+        };
         call.Task = end.Task;
         replay.Add(call);
         return end.Task;
     }
 
-    // Its only value is null.
+    // The result type of a call that has no result. Its only value is null.
     private sealed class NoResult;
 }

@@ -6,13 +6,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Jobs;
 
 /// <summary>
-/// The job that a workflow is running. Use it to take durable steps, to wait, and to call children. A workflow may await
-/// nothing else, because Loom replays it from its first line after each wait and takeover.
+/// The job that a workflow is running. Use it to take durable steps, to wait, and to call children. A workflow may
+/// await nothing else, because Loom replays it from its first line after each wait and takeover.
 /// </summary>
 /// <remarks>
 /// A step that has failed for good throws <see cref="StepFailedException"/>, and a cancel throws
-/// <see cref="JobCanceledException"/>. So <c>catch</c> and <c>finally</c> run, and may take further steps. They do not run
-/// when the job leaves its worker to wait.
+/// <see cref="JobCanceledException"/>. So <c>catch</c> and <c>finally</c> run, and may take further steps. They do not
+/// run when the job leaves its worker to wait.
 /// </remarks>
 public sealed partial class WorkflowContext
 {
@@ -28,12 +28,15 @@ public sealed partial class WorkflowContext
     public ReadOnlyMemory<byte> Payload => replay.Job.Payload;
 
     /// <summary>
-    /// The time, in place of <see cref="DateTime.UtcNow"/>. In the workflow it is that of the last step or wait that has
-    /// ended, and so the same in each replay. Inside a step it is the present.
+    /// The time to use in place of <see cref="DateTime.UtcNow"/>. In the workflow, it is the time at which the last
+    /// step or wait has ended, and so is the same in each replay. Inside a step, it is the current time.
     /// </summary>
     public DateTimeOffset UtcNow => Attempt is null ? replay.Now : Held.Store.Time.GetUtcNow();
 
-    /// <summary>A logger that leaves out what an earlier run of the workflow has logged. Its category is <c>Loom.Jobs.Workflow</c>.</summary>
+    /// <summary>
+    /// A logger that leaves out what an earlier run of the workflow has logged. Its category is
+    /// <c>Loom.Jobs.Workflow</c>.
+    /// </summary>
     public ILogger Logger =>
         field ??= new ReplayLogger(
             replay,
@@ -42,9 +45,11 @@ public sealed partial class WorkflowContext
 
     /// <summary>
     /// A key of 32 hex digits by which another system can recognize a repeated call. Each step and each undo has its
-    /// own key, which is the same in all attempts. A job that begins anew gets new keys.
+    /// own key, which is the same in all attempts. A job that starts again with an empty journal gets new keys.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The caller is not inside a step. For an id that several steps share, use <see cref="NewGuid"/>.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The caller is not inside a step. For an id that several steps share, use <see cref="NewGuid"/>.
+    /// </exception>
     public string IdempotencyKey
     {
         get
@@ -54,8 +59,10 @@ public sealed partial class WorkflowContext
         }
     }
 
-    /// <summary>The services of the present step or undo. Each attempt has a scope of its own, which ends with it.</summary>
-    /// <exception cref="InvalidOperationException">The caller is not inside a step, or the worker belongs to no host.</exception>
+    /// <summary>The services of the current step or undo. Each attempt has its own scope, which ends with it.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// The caller is not inside a step, or the worker belongs to no host.
+    /// </exception>
     public IServiceProvider Services => RequireAttempt(nameof(Services)).Services;
 
     /// <inheritdoc cref="JobContext.FencingToken"/>
@@ -71,7 +78,9 @@ public sealed partial class WorkflowContext
     /// <summary>The workflow's own writes for the transaction that completes the job.</summary>
     internal Func<LoomTransaction, Task>? Completion { get; private set; }
 
-    /// <summary>The payload with which the job continues as new, or null if the workflow has not asked for that.</summary>
+    /// <summary>
+    /// The payload with which the job continues as new, or null if the workflow has not asked for that.
+    /// </summary>
     internal ReadOnlyMemory<byte>? Successor { get; private set; }
 
     private HeldJob Held => replay.Job.Held;
@@ -81,7 +90,10 @@ public sealed partial class WorkflowContext
     /// <inheritdoc cref="JobContext.GetPayload"/>
     public T GetPayload<T>() => replay.Job.GetPayload<T>();
 
-    /// <summary>Returns an id in place of <see cref="Guid.NewGuid"/>. It is the same in each replay, and differs for each job and name.</summary>
+    /// <summary>
+    /// Returns an id in place of <see cref="Guid.NewGuid"/>. It is the same in each replay, and differs for each job
+    /// and name.
+    /// </summary>
     /// <param name="name">Says what the id is for. Each id of a job needs its own name.</param>
     public Guid NewGuid(string name)
     {
@@ -100,8 +112,8 @@ public sealed partial class WorkflowContext
     }
 
     /// <summary>
-    /// Guards a change of the workflow. It returns false only for a job that an older version has already taken past this
-    /// line, so that job replays the old code. All other jobs take the new code.
+    /// Guards a change of the workflow. It returns false only for a job that an older version has already taken past
+    /// this line, so that job replays the old code. All other jobs take the new code.
     /// </summary>
     /// <param name="version">The <see cref="JobVersionAttribute"/> that has brought the change.</param>
     /// <exception cref="ArgumentOutOfRangeException">The workflow does not have this version yet.</exception>
@@ -127,8 +139,9 @@ public sealed partial class WorkflowContext
     }
 
     /// <summary>
-    /// Says that this version no longer has a step, a wait or a child that running jobs may have recorded. Call it in the
-    /// first line. If the step has an undo, keep it under <c>!job.IsVersionAtLeast</c> instead, or that undo would fail.
+    /// Says that this version no longer has a step, a wait or a child that running jobs may have recorded. Call it in
+    /// the first line. If the step has an undo, keep it under <c>!job.IsVersionAtLeast</c> instead, or that undo would
+    /// fail.
     /// </summary>
     /// <param name="name">The name that it had.</param>
     public void DropStep(string name)
@@ -140,7 +153,10 @@ public sealed partial class WorkflowContext
         }
     }
 
-    /// <summary>Sets the result of the job, which its parent and <see cref="JobDetails.GetResult"/> return. It is stored when the job is done.</summary>
+    /// <summary>
+    /// Sets the result of the job, which its parent and <see cref="JobDetails.GetResult"/> return. It is stored when
+    /// the job is done.
+    /// </summary>
     /// <exception cref="NotSupportedException">The value could not be read back from JSON.</exception>
     public void SetResult<T>(T result)
     {
@@ -151,10 +167,13 @@ public sealed partial class WorkflowContext
     }
 
     /// <summary>
-    /// Adds your own writes to the transaction that completes the job when the workflow has returned. So they are applied
-    /// exactly once, and never for a job that is cancelled.
+    /// Adds your own writes to the transaction that completes the job when the workflow has returned. So they are
+    /// applied exactly once, and never for a job that is cancelled.
     /// </summary>
-    /// <param name="build">Reads and writes. It may be async, and it runs again after a conflict, as in <c>CommitAsync</c>. If it throws, the job is parked.</param>
+    /// <param name="build">
+    /// Reads and writes. It may be async, and it runs again after a conflict, as in <c>CommitAsync</c>. If it throws,
+    /// the job is parked.
+    /// </param>
     [OverloadResolutionPriority(1)]
     public void CommitWithCompletion(Func<LoomTransaction, Task> build)
     {
@@ -174,16 +193,21 @@ public sealed partial class WorkflowContext
     public void CommitWithCompletion(Action<LoomTransaction> build) => CommitWithCompletion(AsAsync(build));
 
     /// <inheritdoc cref="CommitWithCompletion(Func{LoomTransaction, Task})"/>
-    /// <remarks>The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is refused.</remarks>
+    /// <remarks>
+    /// The function's result is ignored. If it is a task of a kind that the other overloads do not await, the call is
+    /// refused.
+    /// </remarks>
     public void CommitWithCompletion<TIgnored>(Func<LoomTransaction, TIgnored> build) =>
         CommitWithCompletion(JobContext.WithoutResult(build));
 
     /// <summary>
-    /// Ends this run of the workflow, and starts the same job again with a new payload and an empty journal. Use it for a
-    /// loop without an end. The job keeps its id and its unread signals, and a cancel still reaches it.
+    /// Ends this run of the workflow, and starts the same job again with a new payload and an empty journal. Use it for
+    /// a loop without an end. The job keeps its id and its unread signals, and a cancel still reaches it.
     /// </summary>
     /// <param name="payload">What the next run gets. It must be of the job's kind.</param>
-    /// <returns>A task that never ends, so no code behind its await runs. The steps so far count as done, and are never undone.</returns>
+    /// <returns>
+    /// A task that never ends, so no code after its await runs. The steps so far count as done, and are never undone.
+    /// </returns>
     public Task ContinueAsNewAsync<TJob>(TJob payload)
     {
         JobKindAttribute.Require<TJob>(Id, Held.Record.Kind);
@@ -200,18 +224,22 @@ public sealed partial class WorkflowContext
         return new TaskCompletionSource().Task;
     }
 
-    /// <summary>Deserializes the progress that this or an earlier attempt of the present step or undo has saved.</summary>
+    /// <summary>
+    /// Deserializes the progress that this or an earlier attempt of the current step or undo has saved.
+    /// </summary>
     /// <returns>The progress, or the default of the type if none was saved.</returns>
     /// <exception cref="InvalidOperationException">The caller is not inside a step.</exception>
     public T? GetProgress<T>() =>
         JobValues.Read<T>("The progress", RequireAttempt(nameof(GetProgress)).Begun.Progress, Held.Store.JsonOptions);
 
     /// <summary>
-    /// Saves the progress of the present step or undo, from which its next attempt can continue. Each step has its own.
+    /// Saves the progress of the current step or undo, from which its next attempt can continue. Each step has its own.
     /// An attempt that fails after a new progress counts as the first.
     /// </summary>
     /// <param name="progress">What a later attempt gets from <see cref="GetProgress"/>.</param>
-    /// <param name="build">Your own writes, which are applied together with the progress. It runs again after a conflict.</param>
+    /// <param name="build">
+    /// Your own writes, which are applied together with the progress. It runs again after a conflict.
+    /// </param>
     /// <exception cref="InvalidOperationException">The caller is not inside a step.</exception>
     /// <exception cref="FenceLostException">This worker no longer has the job. Nothing was applied.</exception>
     [OverloadResolutionPriority(1)]

@@ -2,10 +2,11 @@ using Cronos;
 
 namespace Loom.Jobs;
 
-/// <summary>Cron expressions as schedules take them: five fields, or six with the seconds first.</summary>
+/// <summary>Parses the cron expression of a schedule, which has five fields, or six with the seconds first.</summary>
 internal static class CronText
 {
-    /// <exception cref="ArgumentException">The text is no cron expression.</exception>
+    /// <summary>Parses an expression, and tells its format by the number of its fields.</summary>
+    /// <exception cref="ArgumentException">The text is not a cron expression.</exception>
     public static CronExpression Parse(string cron)
     {
         bool hasSeconds = cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length == 6;

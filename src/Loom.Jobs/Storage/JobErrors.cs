@@ -1,6 +1,9 @@
 namespace Loom.Jobs;
 
-/// <summary>Faults of jobs: code, cause, outcome, fix, in that order.</summary>
+/// <summary>
+/// Creates the exceptions that the calls of a queue throw. Each has a code, and its message says the cause, the outcome
+/// and the fix, in that order.
+/// </summary>
 internal static class JobErrors
 {
     public static LoomException AlreadyExists(string queue, StoredJob job) =>

@@ -4,7 +4,11 @@ using System.Text.Unicode;
 
 namespace Loom.Jobs;
 
-/// <summary>Reads jobs and schedules with transactions alone, so that a client without a replica can do it too.</summary>
+/// <summary>Reads the jobs, journals and schedules of one queue.</summary>
+/// <remarks>
+/// It uses only transactions, so that a client without a replica can use it too. Long ranges are read in pages, all at
+/// one revision, so that a job which moves between folders meanwhile is neither missed nor seen twice.
+/// </remarks>
 internal sealed class JobReads(TransactionRunner run, JobKeys keys)
 {
     private const int PageSize = 500;
@@ -13,13 +17,18 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     public static TransactionRunner RunnerOf(ILoomStore store, ReadConsistency? consistency) =>
         (transaction, token) => new(store.TransactAsync(transaction, consistency, token));
 
+    /// <summary>
+    /// Returns the key and value that the read of a single key has found, or null if the key does not exist.
+    /// </summary>
     public static KeyValue? PairOf(OperationResult result) =>
         result is RangeResult { KeyValues: [KeyValue pair] } ? pair : null;
 
-    /// <summary>The least key after this one.</summary>
+    /// <summary>Returns the smallest key that sorts after this one.</summary>
     public static byte[] After(ReadOnlyMemory<byte> key) => [.. key.Span, 0];
 
-    /// <summary>Reads one key of each queue, and jumps over the others.</summary>
+    /// <summary>
+    /// Returns the names of all queues. It reads one key of each queue, and skips the rest of that queue's keys.
+    /// </summary>
     public static async Task<IReadOnlyList<string>> QueuesAsync(TransactionRunner run, CancellationToken token)
     {
         List<string> names = [];
@@ -37,8 +46,11 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         return names;
     }
 
-    /// <summary>Adds the queue of a key to the names, and returns where the next queue may begin.</summary>
-    /// <remarks>Any client may have written the key, so it may belong to no queue.</remarks>
+    /// <summary>
+    /// Adds the queue that a key belongs to to <paramref name="names"/>, and returns the key from which to search for
+    /// the next queue.
+    /// </summary>
+    /// <remarks>Any client may have written the key, so it may belong to no queue. Nothing is added then.</remarks>
     public static ReadOnlyMemory<byte> PassQueue(ReadOnlyMemory<byte> key, List<string> names)
     {
         int root = JobKeys.Root.Length;
@@ -59,7 +71,10 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
 
     public static RangeOperation Count(KeyRange range) => new(new RangeQuery(range) { CountOnly = true });
 
-    /// <summary>The job, and after it the results of <paramref name="more"/>, all at one revision.</summary>
+    /// <summary>
+    /// Reads a job and runs the reads in <paramref name="more"/>, all at one revision. The job is null if it does not
+    /// exist. If its value is lost, the job has an unreadable record.
+    /// </summary>
     public async ValueTask<(StoredJob? Job, OperationResult[] More, Revision Revision)> JobAsync(
         string id,
         Operation[] more,
@@ -81,15 +96,23 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         return (StoredJob.Of(keys, id, read.Results.Select(PairOf)), [.. read.Results.Skip(own.Length)], read.Revision);
     }
 
-    /// <summary>Adds the entries of a job's journal that are newer than those known.</summary>
+    /// <summary>
+    /// Reads the entries of a job's journal that have changed since <paramref name="entries"/> was last read, and adds
+    /// them to it.
+    /// </summary>
     public async ValueTask StepsAsync(JobRecord job, StepEntries entries, CancellationToken token)
     {
         JobKeys.Family steps = keys.StepsOf(job);
         RangeQuery newer = new(steps.All) { MinModRevision = new(entries.Revision == 0 ? 0 : entries.Revision + 1) };
-        (List<KeyValue> pairs, long revision) = ([], 0);
+        List<KeyValue> pairs = [];
+        long revision = 0;
         await foreach (RangeResult page in PagesAsync(newer, token).ConfigureAwait(false))
         {
-            revision = revision == 0 ? page.Revision.Number : revision;
+            if (revision == 0)
+            {
+                revision = page.Revision.Number;
+            }
+
             pairs.AddRange(page.KeyValues);
         }
 
@@ -99,10 +122,13 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     public ValueTask<List<KeyValue>> AllAsync(KeyRange range, CancellationToken token) =>
         PairsAsync(new RangeQuery(range), token).ToListAsync(token);
 
-    /// <summary>The jobs that match, all at one revision.</summary>
-    /// <param name="filter">Which jobs.</param>
-    /// <param name="newestFirst">By their last change. False: by state and id, which costs less.</param>
-    /// <param name="token">Stops the reading.</param>
+    /// <summary>Returns the jobs that match a filter, all as they are at one revision.</summary>
+    /// <param name="filter">Chooses the jobs.</param>
+    /// <param name="newestFirst">
+    /// True to return the job that has changed last first. False if the order does not matter: each folder is then read
+    /// by id, which costs less.
+    /// </param>
+    /// <param name="token">Cancels the enumeration.</param>
     public async IAsyncEnumerable<StoredJob> JobsAsync(
         JobFilter filter,
         bool newestFirst,
@@ -119,17 +145,28 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         };
         Revision revision = (await RangeAsync(run, any, token, ranges).ConfigureAwait(false)).Revision;
 
-        // An enumerator that is left behind holds nothing.
+        // Merges the folders. If the caller stops early, their enumerators are not disposed of, which is harmless
+        // because they hold no resource.
         PriorityQueue<(JobKeys.Family Folder, IAsyncEnumerator<KeyValue> Pairs), long> heads = new();
         foreach ((JobKeys.Family folder, KeyRange range) in folders.Zip(ranges))
         {
             RangeQuery query = new(range) { Revision = revision };
 
-            // A commit protects only reads in the order of the keys.
-            IAsyncEnumerable<KeyValue> pairs =
-                !newestFirst ? PairsAsync(query, token)
-                : TransactionReads.Current is null ? NewestAsync(query, token)
-                : PairsAsync(query, token).OrderByDescending(pair => pair.ModRevision.Number);
+            IAsyncEnumerable<KeyValue> pairs;
+            if (!newestFirst)
+            {
+                pairs = PairsAsync(query, token);
+            }
+            else if (TransactionReads.Current is null)
+            {
+                pairs = NewestAsync(query, token);
+            }
+            else
+            {
+                // Inside a transaction we sort here, because its commit protects only reads in the order of the keys.
+                pairs = PairsAsync(query, token).OrderByDescending(pair => pair.ModRevision.Number);
+            }
+
             await AdvanceAsync(folder, pairs.GetAsyncEnumerator(token)).ConfigureAwait(false);
         }
 
@@ -159,10 +196,16 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     public IAsyncEnumerable<KeyValue> PairsAsync(RangeQuery query, CancellationToken token) =>
         PagesAsync(query, token).SelectMany(page => page.KeyValues);
 
-    /// <summary>A range in pages, all at the query's revision or at that of the first page. There is at least one.</summary>
-    /// <param name="query">In the order of the keys.</param>
-    /// <param name="token">Stops the reading.</param>
-    /// <param name="later">Other keys that the caller reads at the revision of the first page.</param>
+    /// <summary>
+    /// Reads a range in pages, all at the query's revision or else at that of the first page. It returns at least one
+    /// page, which may be empty.
+    /// </summary>
+    /// <param name="query">The range. It must be sorted by key.</param>
+    /// <param name="token">Cancels the enumeration.</param>
+    /// <param name="later">
+    /// Other ranges that the caller will read at the revision of the first page. That revision must be up to date for
+    /// them too.
+    /// </param>
     public async IAsyncEnumerable<RangeResult> PagesAsync(
         RangeQuery query,
         [EnumeratorCancellation] CancellationToken token,
@@ -195,7 +238,8 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         params KeyRange[] later
     )
     {
-        // The second branch never runs. But a read by a lease also waits for the writes to its keys (G7).
+        // The else branch never runs. We name the later ranges in it, because a read under a read lease waits only for
+        // the writes to the keys that it names (rule G7).
         Operation[] awaited = [.. later.Select(Count)];
         Transaction whole = new([], [new RangeOperation(query)], awaited)
         {
@@ -205,7 +249,10 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         return (RangeResult)read.Results[0] with { Revision = read.Revision };
     }
 
-    /// <summary>The store sorts all keys of the range for each page, so the pages grow.</summary>
+    /// <summary>
+    /// Returns the keys of a range, the one that has changed last first. The store sorts the whole range for each page,
+    /// so each page is four times as large as the one before, up to a limit.
+    /// </summary>
     private async IAsyncEnumerable<KeyValue> NewestAsync(
         RangeQuery query,
         [EnumeratorCancellation] CancellationToken token
@@ -216,7 +263,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         {
             RangeResult page = await PageAsync(sorted, [], token).ConfigureAwait(false);
 
-            // The page may have only a part of its last revision.
+            // The page may end in the middle of a revision. So the keys of its last revision are read separately.
             Revision cut = page.HasMore ? page.KeyValues[^1].ModRevision : default;
             foreach (KeyValue pair in page.KeyValues.TakeWhile(pair => pair.ModRevision != cut))
             {
@@ -238,7 +285,10 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         }
     }
 
-    /// <summary>A page of large values shrinks. A value that is lost (S9) comes empty, so that it stops no other job.</summary>
+    /// <summary>
+    /// Reads one page, and halves it while its values are too large for a response. A key whose value is lost (rule S9)
+    /// is returned with an empty value, so that one damaged job does not stop the others.
+    /// </summary>
     private async ValueTask<RangeResult> PageAsync(RangeQuery query, KeyRange[] later, CancellationToken token)
     {
         while (true)

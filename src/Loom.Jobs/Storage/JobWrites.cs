@@ -4,19 +4,40 @@ using static Loom.LowLevel.Conditions;
 
 namespace Loom.Jobs;
 
-/// <summary>The operations that store a change of a job. Their callers add the conditions.</summary>
+/// <summary>Turns a change of a job into the operations that store it.</summary>
+/// <remarks>
+/// <para>A job is more than its record. Depending on its state, it also has a timer, a mark for its order key, a slot
+/// of its concurrency key, a stop key and a folder of data. A forgotten timer would leave a job waiting for ever, and a
+/// forgotten slot would block other jobs.</para>
+/// <para>So every change goes through <see cref="Move"/>, which derives these keys from the old and the new record, and
+/// writes the difference. Two things must hold:</para>
+/// <list type="bullet">
+/// <item>The caller sends all returned operations in one transaction, so the extra keys always agree with the record
+/// (rule J6).</item>
+/// <item>The caller adds the condition that the job is still as it was read, usually <see cref="StoredJob.Unchanged"/>.
+/// So of two concurrent changes, only one is applied (rule J1).</item>
+/// </list>
+/// </remarks>
 internal static class JobWrites
 {
     public const string Payload = "payload";
     public const string Progress = "progress";
 
-    /// <summary>Each change of a job goes through here, so the keys beside its record always agree with it (J1).</summary>
-    /// <param name="keys">Of the job's queue.</param>
+    /// <summary>
+    /// Returns the operations that replace one record of a job with another. They move its key into the right folder,
+    /// update the keys that belong to it, and tell its parent if it has ended.
+    /// </summary>
+    /// <param name="keys">The keys of the job's queue.</param>
     /// <param name="id">The job's id.</param>
-    /// <param name="from">Null: there is no such job yet.</param>
-    /// <param name="to">Null: the job is forgotten. Unless another waits for its place, these are deletes, which a full store takes.</param>
-    /// <param name="now">The date.</param>
-    /// <param name="lease">For the record of a job that is done.</param>
+    /// <param name="from">The job as it is stored, or null if it is new.</param>
+    /// <param name="to">
+    /// The new record, or null to delete the job. Unless another job waits to replace it, a delete needs no put, so
+    /// even a full store accepts it.
+    /// </param>
+    /// <param name="now">The cluster's date.</param>
+    /// <param name="lease">
+    /// The lease that deletes the record after its retention. It is used only if the job is done.
+    /// </param>
     public static List<Operation> Move(
         JobKeys keys,
         string id,
@@ -40,7 +61,8 @@ internal static class JobWrites
         to = to is null ? last?.Replacement() : to.Successor() ?? to;
         JobKeys.Family? folder = to is null ? null : FolderOf(keys, id, to, now);
 
-        // The put comes first, so a worker's view never finds the job gone between the two.
+        // The put comes before the delete, so that a worker which applies the events one by one never finds the job
+        // missing.
         if (to is not null)
         {
             writes.Add(
@@ -61,7 +83,8 @@ internal static class JobWrites
         Swap(before.Stop, after.Stop, writes);
         if (from is not null && before.Stop is null && after.Stop is not null && to!.HasSteps)
         {
-            // Any worker then stops its children, even if none is free to run the job (J13).
+            // The job has just been stopped. With this wake key any worker stops its children, even if no worker is
+            // free to run the job itself (rule J13).
             writes.Add(keys.Wake.Put(id + '\t'));
         }
 
@@ -80,7 +103,10 @@ internal static class JobWrites
         return writes;
     }
 
-    /// <summary>Adds a job, or lets it take the place of one as soon as that one may go.</summary>
+    /// <summary>
+    /// Returns the operations that add a job. If <paramref name="old"/> has the same id, the new job replaces it, at
+    /// once or as soon as the old job may go (see <see cref="JobRecord.Successor"/>).
+    /// </summary>
     public static List<Operation> Add(JobKeys keys, NewJob job, StoredJob? old, DateTimeOffset now)
     {
         JobRecord stored = old is null ? job.Record : old.Record with { Next = job.Record.ToBytes() };
@@ -93,7 +119,10 @@ internal static class JobWrites
         return writes;
     }
 
-    /// <summary>Adds a job unless its id is taken. A replica refuses it if it would use the reserve of the quota (J5).</summary>
+    /// <summary>
+    /// Returns a transaction that adds a job unless its id is taken. It is marked as new work, so a replica refuses it
+    /// if it would use the part of the quota that is reserved for running jobs (rule J5).
+    /// </summary>
     public static Transaction AddIfFree(JobKeys keys, NewJob job)
     {
         List<Compare> isFree = [Backlog.IsNewWork(keys.Ready[job.Id])];
@@ -105,15 +134,24 @@ internal static class JobWrites
         return new(isFree, Add(keys, job, null, job.Record.CreatedAt), []);
     }
 
-    /// <summary>Does nothing. By it a member knows an enqueue that has no condition of its own (J5).</summary>
+    /// <summary>
+    /// Returns an operation that changes nothing, but marks its transaction as new work. An enqueue that has no
+    /// condition of its own needs it, so that a replica can refuse the enqueue when the store is nearly full (rule J5).
+    /// </summary>
     public static Operation MarkAsEnqueue(JobKeys keys, string id) =>
         new NestedOperation(new([Backlog.IsNewWork(keys.Ready[id])], [], []));
 
-    /// <summary>Lets a job that has ended go on. One that was undone begins anew (J13).</summary>
+    /// <summary>
+    /// Returns the record with which an ended job is retried. A job whose steps were undone starts from the top,
+    /// because their results no longer hold (rule J13).
+    /// </summary>
     public static JobRecord Revive(JobRecord job, DateTimeOffset now) =>
         job is { IsUndone: true, EndsAs: null } ? job.Revived(now).Restarted() : job.Revived(now);
 
-    /// <summary>What a job that begins anew no longer needs. It keeps its unread signals, and the ids of its last signals.</summary>
+    /// <summary>
+    /// Returns the deletes of a job's journal, children and progress if the change restarts the job, and otherwise
+    /// nothing. The job keeps its unread signals and the ids of its last signals.
+    /// </summary>
     public static Operation[] DropsOfRestart(JobKeys keys, JobRecord before, JobRecord after) =>
         after.Nonce == before.Nonce && after.Restarts > before.Restarts
             ?
@@ -135,26 +173,40 @@ internal static class JobWrites
             _ => keys.Dead,
         };
 
+    /// <summary>Adds the writes that replace one empty key with another. Either key may be null.</summary>
     private static void Swap(byte[]? before, byte[]? after, List<Operation> writes)
     {
-        if (!before.AsSpan().SequenceEqual(after))
+        if (before.AsSpan().SequenceEqual(after))
         {
-            writes.AddRange(before is null ? [] : (Operation[])[new DeleteOperation(KeyRange.Single(before))]);
-            writes.AddRange(after is null ? [] : (Operation[])[new PutOperation(after, default)]);
+            return;
+        }
+
+        if (before is not null)
+        {
+            writes.Add(new DeleteOperation(KeyRange.Single(before)));
+        }
+
+        if (after is not null)
+        {
+            writes.Add(new PutOperation(after, default));
         }
     }
 
+    /// <summary>
+    /// Adds the writes that follow when a job ends. A child reports to its parent, and any other job that is done drops
+    /// its payload and progress.
+    /// </summary>
     private static void AddEnd(JobKeys keys, string id, JobRecord open, JobRecord ended, List<Operation> writes)
     {
         if (ended.State != JobState.Done && ended.ExpiresAt is null)
         {
-            // Only a worker knows how long to keep the job.
+            // The retention is an option of the workers, so a worker must check the job and set when it expires.
             writes.Add(keys.Wake.Put(id + '\t'));
         }
 
         if (ended is { ParentData: { } data, ParentQueue: { } queue } && JobKeys.ParentOf(id) is { } parent)
         {
-            // Blind writes, so that the children of one parent do not conflict (J11).
+            // These writes depend on no read of the parent, so children that end together do not conflict (rule J11).
             string name = id[(parent.Length + JobKeys.ChildSeparator.Length)..];
             writes.Add(new JobKeys.Family(data + "steps/").Put(StepEntries.Outcome + name, ended.ToBytes()));
             writes.Add((queue == keys.Queue ? keys : new JobKeys(queue)).Wake.Put($"{parent}\t{name}"));
@@ -165,6 +217,10 @@ internal static class JobWrites
         }
     }
 
+    /// <summary>
+    /// Adds the delete of a job's data folder, unless the record that stays, or its replacement, still uses that
+    /// folder. A child's data is deleted only with its parent's.
+    /// </summary>
     private static void DropData(JobKeys keys, JobRecord? job, JobRecord? stays, List<Operation> writes)
     {
         if (
@@ -178,7 +234,9 @@ internal static class JobWrites
         }
     }
 
-    /// <summary>The empty keys that exist beside a record.</summary>
+    /// <summary>
+    /// The keys without a value that must exist beside a record. Each is null if the record needs no such key.
+    /// </summary>
     private readonly record struct Marks(byte[]? Timer, byte[]? Order, byte[]? Slot, byte[]? Stop)
     {
         public static Marks Of(JobKeys keys, string id, JobRecord? job, JobKeys.Family? folder)
@@ -189,13 +247,8 @@ internal static class JobWrites
             }
 
             bool isParked = folder == keys.Parked;
-            DateTimeOffset? deadline = job.EndsAs is null ? job.DeadlineAt : null;
-            DateTimeOffset? timer =
-                !job.IsOpen ? job.ExpiresAt
-                : isParked && job.ReleaseAt < (deadline ?? JobRecord.Never) ? job.ReleaseAt
-                : deadline;
             return new(
-                timer is { } time
+                TimeOfTimer(job, isParked) is { } time
                     ? keys.TimerAt(time, id, isParked && job is { OrderKey: not null, Turn: 0 } ? job.Sequence : null)
                     : null,
                 isParked && job is { OrderKey: { } key, Turn: > 0 } ? keys.Order[key] : null,
@@ -203,14 +256,26 @@ internal static class JobWrites
                 job is { IsOpen: true, EndsAs: not null } ? KeyText.Bytes(keys.StopKeyOf(job)) : null
             );
         }
+
+        /// <summary>Returns when a worker must next check a job: at its expiry, its release or its deadline.</summary>
+        private static DateTimeOffset? TimeOfTimer(JobRecord job, bool isParked)
+        {
+            if (!job.IsOpen)
+            {
+                return job.ExpiresAt;
+            }
+
+            DateTimeOffset? deadline = job.EndsAs is null ? job.DeadlineAt : null;
+            return isParked && job.ReleaseAt < (deadline ?? JobRecord.Never) ? job.ReleaseAt : deadline;
+        }
     }
 }
 
 /// <summary>A job that is not stored yet.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Record">Its record, with a small payload.</param>
-/// <param name="Payload">The whole payload.</param>
-/// <param name="HasOwnId">The caller has chosen the id, so it may be taken.</param>
+/// <param name="Id">The job's id.</param>
+/// <param name="Record">The job's record, which contains the payload only if that is small.</param>
+/// <param name="Payload">The payload, whatever its size.</param>
+/// <param name="HasOwnId">Whether the caller has chosen the id, so that another job may already have it.</param>
 internal sealed record NewJob(string Id, JobRecord Record, ReadOnlyMemory<byte> Payload, bool HasOwnId)
 {
     public static NewJob Of(string? id, JobRecord record, ReadOnlyMemory<byte> payload) =>

@@ -3,43 +3,60 @@ using System.Text;
 
 namespace Loom.Jobs;
 
-/// <summary>What holds for all jobs of a queue. Each setting is one key of <see cref="JobKeys.Control"/>, with numbers as text.</summary>
+/// <summary>The pause, the concurrency limit and the rate limit of a queue, which hold over all workers.</summary>
+/// <remarks>
+/// <para>Each setting is one key in <see cref="JobKeys.Control"/>, and its numbers are stored as text.</para>
+/// <para>The rate limit is a leaky bucket. Each start of a job moves a stored time ahead by the interval between two
+/// starts. No job may start if it would move that time too far ahead of the present.</para>
+/// </remarks>
 internal sealed record QueueControl
 {
     public const string Paused = "paused";
     public const string Limit = "limit";
     public const string Rate = "rate";
 
-    /// <summary>Under a limit or a rate, each claim writes this key. It holds the time that the rate has reached (J8).</summary>
+    /// <summary>
+    /// The name of the key that each claim writes while the queue has a limit. That write makes the concurrent claims
+    /// of other workers fail, so that they count again. Its value is the time up to which the rate is used (rule J8).
+    /// </summary>
     public const string Turn = "turn";
 
-    /// <summary>The jobs of so long may begin together. Otherwise a round trip for each would bound the rate.</summary>
+    /// <summary>
+    /// How far the rate may be used in advance, so that several jobs can start together. Otherwise each start would
+    /// need its own round trip, which would cap the rate.
+    /// </summary>
     private const long BurstTicks = 100 * TimeSpan.TicksPerMillisecond;
 
     public bool IsPaused { get; private init; }
 
+    /// <summary>How many jobs of the queue may run at once, or null if there is no limit.</summary>
     public int? MostAtOnce { get; private init; }
 
+    /// <summary>How many jobs of the queue may start in a period, or null if there is no limit.</summary>
     public JobRateLimit? MostInPeriod { get; private init; }
 
     public bool IsLimited => MostAtOnce is not null || MostInPeriod is not null;
 
+    /// <summary>The time up to which earlier starts have used the rate, in UTC ticks.</summary>
     private long Reached { get; init; }
 
+    /// <summary>The ticks between two starts, or 0 if the queue has no rate limit.</summary>
     private long Interval => MostInPeriod is { } rate ? Math.Max(1, rate.Period.Ticks / rate.Count) : 0;
 
     public static byte[] ToBytes(params long[] numbers) =>
         Encoding.ASCII.GetBytes(string.Join(' ', numbers.Select(one => one.ToString(CultureInfo.InvariantCulture))));
 
-    /// <summary>A number that no queue wrote reads as 1.</summary>
-    /// <param name="name">Of the key.</param>
-    /// <param name="pair">Null: the key was deleted.</param>
+    /// <summary>
+    /// Returns these settings after the change of one key. A value that is not a number is read as 1.
+    /// </summary>
+    /// <param name="name">The name of the key within its folder. An unknown name changes nothing.</param>
+    /// <param name="pair">The key with its new value, or null if it was deleted.</param>
     public QueueControl With(string? name, KeyValue? pair)
     {
         string[] texts = pair is null ? [] : Encoding.ASCII.GetString(pair.Value.Span).Split(' ');
-        long Number(int place, long most) =>
+        long Number(int place, long max) =>
             long.TryParse(texts.ElementAtOrDefault(place), CultureInfo.InvariantCulture, out long number)
-                ? Math.Clamp(number, 1, most)
+                ? Math.Clamp(number, 1, max)
                 : 1;
         return name switch
         {
@@ -56,10 +73,10 @@ internal sealed record QueueControl
         };
     }
 
-    /// <summary>How many more jobs may begin.</summary>
-    /// <param name="running">On all workers.</param>
-    /// <param name="now">The date.</param>
-    /// <param name="next">When the rate allows the next one, if it allows none now.</param>
+    /// <summary>Returns how many more jobs may start now. The result is zero or negative if none may.</summary>
+    /// <param name="running">How many jobs are running on all workers.</param>
+    /// <param name="now">The cluster's date.</param>
+    /// <param name="next">When the rate limit allows the next start, or null if it allows one now.</param>
     public int Free(int running, DateTimeOffset now, out DateTimeOffset? next)
     {
         long ahead = ReachedAt(now) - now.UtcTicks;
@@ -68,10 +85,15 @@ internal sealed record QueueControl
         return IsPaused ? 0 : (int)Math.Min(allowed, (MostAtOnce ?? int.MaxValue) - running);
     }
 
-    /// <summary>The value of <see cref="Turn"/> after so many jobs have begun.</summary>
+    /// <summary>
+    /// Returns the value to store under <see cref="Turn"/> when <paramref name="begun"/> more jobs start.
+    /// </summary>
     public byte[] TurnAfter(int begun, DateTimeOffset now) => ToBytes(ReachedAt(now) + (begun * Interval));
 
-    /// <summary>A time that lies too far ahead is of a wrong date, or of an earlier rate.</summary>
+    /// <summary>
+    /// Returns the time up to which the rate is used, which is at least the present. A stored time that lies too far
+    /// ahead is ignored, because it comes from a wrong date or from an earlier rate limit.
+    /// </summary>
     private long ReachedAt(DateTimeOffset now) =>
         Reached - now.UtcTicks > Interval + Timetable.Slack.Ticks ? now.UtcTicks : Math.Max(Reached, now.UtcTicks);
 }

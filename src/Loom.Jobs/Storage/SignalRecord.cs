@@ -1,27 +1,38 @@
 namespace Loom.Jobs;
 
-/// <summary>A signal that no wait has taken yet, under <c>signals/NUMBER</c> in its job's data. Only its reader sets a property in place.</summary>
+/// <summary>
+/// An unread signal, as it is stored under <c>signals/NUMBER</c> in its job's data. Treat it as immutable: only
+/// deserializing sets a property in place.
+/// </summary>
 internal sealed record SignalRecord
 {
-    /// <summary>A job with so many unread signals takes no more.</summary>
+    /// <summary>The maximum number of unread signals of one job. Further signals are refused.</summary>
     public const int MaxUnread = 1000;
 
     public ReadOnlyMemory<byte> Key { get; set; }
 
-    /// <summary>The name of its type, as for a payload.</summary>
+    /// <summary>
+    /// The kind of the signal's type (see <see cref="JobKindAttribute"/>), which decides which wait receives it.
+    /// </summary>
     public string Kind { get; set; } = "";
 
     public ReadOnlyMemory<byte> Value { get; set; }
 
     public DateTimeOffset SentAt { get; set; }
 
-    /// <summary>Whether its sender would have started the job, had it ended already.</summary>
+    /// <summary>
+    /// Whether the signal was sent with <c>SignalOrEnqueueAsync</c>, and so would have started the job if that had
+    /// already ended.
+    /// </summary>
     public bool Starts { get; set; }
 
-    /// <summary>The payload with which it would have.</summary>
+    /// <summary>
+    /// The payload with which the signal would have started the job. It is empty unless <see cref="Starts"/> is true.
+    /// </summary>
     public ReadOnlyMemory<byte> Payload { get; set; }
 
-    /// <exception cref="LoomException">Corruption, if it cannot be read.</exception>
+    /// <summary>Deserializes a stored signal.</summary>
+    /// <exception cref="LoomException">Corruption: the value cannot be read.</exception>
     public static SignalRecord Read(KeyValue pair)
     {
         SignalRecord signal = Fields.Read<SignalRecord>(pair.Value, Layout) ?? throw StepRecord.Lost("of a signal");

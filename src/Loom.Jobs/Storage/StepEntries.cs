@@ -1,39 +1,58 @@
 namespace Loom.Jobs;
 
-/// <summary>The journal of one job in memory. Safe from any thread.</summary>
+/// <summary>
+/// The journal of one job in memory, which is kept up to date by reading only the entries that have changed. It is
+/// thread-safe.
+/// </summary>
+/// <remarks>
+/// The journal has two kinds of writer. The worker that holds the job writes the entries. A child that ends writes its
+/// last record under a separate key, so that it needs no read of the entry. This class merges the two, so that its
+/// callers see one entry for each child.
+/// </remarks>
 internal sealed class StepEntries
 {
-    /// <summary>With a child's name, the key under which that child writes its last record.</summary>
+    /// <summary>
+    /// The prefix of the key under which a child writes its last record into its parent's journal. The child's name
+    /// follows it.
+    /// </summary>
     public const string Outcome = "Outcome/";
 
     private readonly Lock gate = new();
     private readonly Dictionary<string, StepRecord> entries = [];
     private readonly Dictionary<string, (JobRecord Record, long Revision)> outcomes = [];
 
-    // For each version of the workflow, the last end that it had got when it made a call.
+    // For each version of the workflow, how far the workflow had come when that version made its last call: the
+    // greatest StepRecord.After among its entries.
     private readonly Dictionary<int, StepOrder> lastOfVersions = [];
 
-    // The key of each entry that was added or has changed, so that a replay need not look at all of them again.
+    // The key of each entry that was added or has changed, so that a replay need not scan all entries again.
     private readonly List<string> changes = [];
 
     public int Count => entries.Count;
 
-    /// <summary>About how much memory the results take.</summary>
+    /// <summary>About how many bytes of memory the results take.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The newest version of the workflow that has written an entry, or 0 if there is none.</summary>
     public int Version { get; private set; }
 
-    /// <summary>Whether the undo of any step or child has begun.</summary>
+    /// <summary>Whether the undo of any step or child has started.</summary>
     public bool HasBegunUndo { get; private set; }
 
-    /// <summary>The last end that a run had got when it made a call. It is null if the journal is empty.</summary>
+    /// <summary>
+    /// How far earlier runs have come: the greatest <see cref="StepRecord.After"/> of all recorded calls. It is null if
+    /// no call is recorded.
+    /// </summary>
     public StepOrder? LastAfter { get; private set; }
 
-    /// <summary>The time that the workflow saw in its first line, or null if it has recorded nothing.</summary>
+    /// <summary>
+    /// The value of <c>job.UtcNow</c> in the workflow's first line, or null if the workflow has recorded nothing.
+    /// </summary>
     public DateTimeOffset? StartedAt { get; private set; }
 
-    /// <summary>It has all that others have written up to this revision. 0: it was not read yet.</summary>
+    /// <summary>
+    /// The revision up to which this copy has all writes of other processes, or 0 if the journal was not read yet.
+    /// </summary>
     public long Revision { get; private set; }
 
     public List<StepRecord> All
@@ -55,7 +74,10 @@ internal sealed class StepEntries
         }
     }
 
-    /// <summary>The keys of the entries that have changed since the caller last asked.</summary>
+    /// <summary>
+    /// Returns the keys of the entries that have changed since the caller last asked. <paramref name="seen"/> is the
+    /// caller's position in the list of changes, which starts at 0.
+    /// </summary>
     public List<string> ChangesSince(ref int seen)
     {
         lock (gate)
@@ -67,7 +89,10 @@ internal sealed class StepEntries
         }
     }
 
-    /// <summary>The oldest version that has made a call after this end or a later one.</summary>
+    /// <summary>
+    /// Returns the oldest version of the workflow that has made a call after it had received the result at
+    /// <paramref name="delivered"/>, or a later result. There must be such a call.
+    /// </summary>
     public int VersionAfter(StepOrder delivered)
     {
         lock (gate)
@@ -76,7 +101,10 @@ internal sealed class StepEntries
         }
     }
 
-    /// <summary>A read may be older than the holder's own last write.</summary>
+    /// <summary>
+    /// Adds an entry, unless a newer version of it is known. That can happen, because a read may be older than the
+    /// worker's own last write.
+    /// </summary>
     public void Add(StepRecord entry)
     {
         lock (gate)
@@ -93,6 +121,7 @@ internal sealed class StepEntries
         }
     }
 
+    /// <summary>Adds the keys that a read of the journal has returned, and notes the revision of that read.</summary>
     /// <exception cref="LoomException">Corruption: an entry cannot be read.</exception>
     public void Add(JobKeys.Family steps, List<KeyValue> pairs, long revision)
     {
@@ -127,14 +156,26 @@ internal sealed class StepEntries
             return;
         }
 
-        StartedAt ??= entry.After == default ? entry.WorkflowTime : null;
-        LastAfter = LastAfter?.CompareTo(entry.After) > 0 ? LastAfter : entry.After;
+        if (entry.After == default)
+        {
+            StartedAt ??= entry.WorkflowTime;
+        }
+
+        if (LastAfter is not { } last || last.CompareTo(entry.After) < 0)
+        {
+            LastAfter = entry.After;
+        }
+
         if (lastOfVersions.GetValueOrDefault(entry.Version).CompareTo(entry.After) <= 0)
         {
             lastOfVersions[entry.Version] = entry.After;
         }
     }
 
+    /// <summary>
+    /// Returns the entry of an open child together with the last record that the child has reported, if it has ended
+    /// since it was enqueued. Any other entry is returned unchanged.
+    /// </summary>
     private StepRecord Merged(StepRecord entry) =>
         entry.IsOpenChild
         && outcomes.GetValueOrDefault(entry.Name) is ({ } outcome, var revision)

@@ -1,33 +1,50 @@
 namespace Loom.Jobs;
 
-/// <summary>One entry of a job's journal, under <c>steps/KIND/NAME</c>. Only its reader sets a property in place.</summary>
+/// <summary>
+/// One entry of a job's journal: a step, a wait, a child or the cancel, with its result and the state of its undo.
+/// </summary>
+/// <remarks>
+/// It is stored under <c>steps/KIND/NAME</c> in the job's data. Treat it as immutable: a property is set in place only
+/// on an entry that was just read, made or written.
+/// </remarks>
 internal sealed record StepRecord
 {
-    /// <summary>The name of the entry that says where the workflow has got the cancel.</summary>
+    /// <summary>
+    /// The name of the entry that records at which point the workflow has received the cancel of its job.
+    /// </summary>
     public const string CancelName = "job";
 
     public static readonly string CancelKey = KeyOf(JobStepKind.Cancel, CancelName);
 
-    // These three come from the key.
+    // Kind, Name and ModRevision come from the key, and are not stored in the value.
     public JobStepKind Kind { get; set; }
 
     public string Name { get; set; } = "";
 
-    /// <summary>0: it is not stored yet.</summary>
+    /// <summary>The revision of the entry's last write, or 0 if it is not stored yet.</summary>
     public long ModRevision { get; set; }
 
-    /// <summary>Waiting, Done or Dead.</summary>
+    /// <summary>
+    /// The state of the call: Waiting until it ends, and then Done or Dead. Only the entry of a cancel can be
+    /// Cancelled, which means that a retry has withdrawn it.
+    /// </summary>
     public JobState State { get; set; }
 
     public JobUndoState Undo { get; set; }
 
-    /// <summary>Its place among the ends that the handler gets (J12).</summary>
+    /// <summary>
+    /// The position at which the workflow receives this call's result or failure. Each replay delivers them in this
+    /// order (rule J12).
+    /// </summary>
     public StepOrder Order { get; set; }
 
-    /// <summary>The last end that the handler had got when it made this call. Default: none.</summary>
+    /// <summary>
+    /// The position of the last result or failure that the workflow had received when it made this call. It is the
+    /// default value if the workflow had received none.
+    /// </summary>
     public StepOrder After { get; set; }
 
-    /// <summary>The round of the job in which it was written.</summary>
+    /// <summary>The job's <see cref="JobRecord.Round"/> at the time when this entry was last written.</summary>
     public int Round { get; set; }
 
     public int Attempts { get; set; }
@@ -46,68 +63,92 @@ internal sealed record StepRecord
 
     public string? Error { get; set; }
 
-    /// <summary>The names of the exception types behind the error, with spaces between.</summary>
+    /// <summary>The names of the exception types that caused the error, separated by spaces.</summary>
     public string? Causes { get; set; }
 
     public ReadOnlyMemory<byte> Result { get; set; }
 
     /// <summary>
-    /// Whether it has a result that only its undo gets. Its function has returned, but its own writes have failed. Or it has
-    /// run again after its job was stopped.
+    /// Whether <see cref="Result"/> is there only for the undo, and the workflow never receives it. That happens if the
+    /// step's function has returned but its own writes have failed, or if the step has run again after its job was
+    /// stopped.
     /// </summary>
     public bool HasLateResult { get; set; }
 
-    /// <summary>What the step, or else its undo, has saved for its next attempt.</summary>
+    /// <summary>The progress that the step, or else its undo, has saved for its next attempt.</summary>
     public ReadOnlyMemory<byte> Progress { get; set; }
 
     /// <summary>The version of the workflow that first made this call.</summary>
     public int Version { get; set; }
 
-    /// <summary>The version of the workflow that has last written this entry, for example with another timeout.</summary>
+    /// <summary>
+    /// The version of the workflow that last wrote this entry. A later version may rewrite it, for example with another
+    /// timeout.
+    /// </summary>
     public int WrittenBy { get; set; }
 
-    /// <summary>The time that the workflow saw when it made this call.</summary>
+    /// <summary>The value of <c>job.UtcNow</c> when the workflow made this call.</summary>
     public DateTimeOffset WorkflowTime { get; set; }
 
+    /// <summary>The queue of the child, or null if the entry is not a child.</summary>
     public string? Queue { get; set; }
 
-    /// <summary>The record with which the child was enqueued. So an undo needs no handler of the parent.</summary>
+    /// <summary>
+    /// The serialized record with which the child was enqueued. With it, the child can be enqueued again for its undo
+    /// without running the parent's code.
+    /// </summary>
     public ReadOnlyMemory<byte> Child { get; set; }
 
     public int ChildRound { get; set; }
 
     public bool ChildHasSteps { get; set; }
 
-    /// <summary>The revision of the journal when the child was enqueued. An older outcome is that of an earlier run.</summary>
+    /// <summary>
+    /// The revision up to which the journal had been read when the child was last enqueued. A report of the child that
+    /// is not newer comes from an earlier run, and is ignored.
+    /// </summary>
     public long Begun { get; set; }
 
-    /// <summary>As <see cref="Begun"/>, but an undo does not change it.</summary>
+    /// <summary>
+    /// The value of <see cref="Begun"/> when the child was last called or retried. Enqueueing the child for its undo
+    /// does not change it.
+    /// </summary>
     public long CalledAt { get; set; }
 
-    /// <summary>Whether the stop of an ancestor has ended this child. That is no failure of the child.</summary>
+    /// <summary>
+    /// Whether this child has ended because an ancestor was stopped. That does not count as a failure of the child.
+    /// </summary>
     public bool IsCancelled { get; set; }
 
     public string Key => KeyOf(Kind, Name);
 
-    /// <summary>The handler gets its result, or its failure.</summary>
+    /// <summary>Whether the call has a result or a failure to deliver to the workflow.</summary>
     public bool HasEnded => State == JobState.Done || (State == JobState.Dead && !IsCancelled);
 
+    /// <summary>Whether this is a child that has not ended, or is being undone.</summary>
     public bool IsOpenChild => Kind == JobStepKind.Child && (State == JobState.Waiting || Undo == JobUndoState.Running);
 
     public bool AwaitsUndo => Undo is not (JobUndoState.None or JobUndoState.Done);
 
-    /// <summary>Whether what this call has done may be gone, so that its job cannot go on from it.</summary>
+    /// <summary>
+    /// Whether the undo of this call has started. The call's effects may then be gone, so the job cannot continue from
+    /// its result.
+    /// </summary>
     public bool HasBegunUndo =>
         Undo is not (JobUndoState.None or JobUndoState.Possible)
         && (Kind == JobStepKind.Step || State == JobState.Done);
 
+    /// <summary>The entry as messages name it, such as <c>step 'charge'</c>.</summary>
     public string Subject => SubjectOf(Kind, Name);
 
     public static string SubjectOf(JobStepKind kind, string name) => $"{kind.ToString().ToLowerInvariant()} '{name}'";
 
     public static string KeyOf(JobStepKind kind, string name) => $"{kind}/{name}";
 
-    /// <exception cref="LoomException">Corruption. Read as missing, the step would run twice.</exception>
+    /// <summary>Deserializes the entry that is stored under a key of the journal.</summary>
+    /// <exception cref="LoomException">
+    /// Corruption: the entry cannot be read. It must not count as missing, because its step would then run twice.
+    /// </exception>
     public static StepRecord Read(string key, KeyValue pair)
     {
         if (
@@ -119,8 +160,14 @@ internal sealed record StepRecord
             throw Lost(key);
         }
 
-        (step.Kind, step.Name, step.ModRevision) = (kind, name, pair.ModRevision.Number);
-        step.Order = step.Order == default ? new(step.ModRevision, 0) : step.Order;
+        step.Kind = kind;
+        step.Name = name;
+        step.ModRevision = pair.ModRevision.Number;
+        if (step.Order == default)
+        {
+            step.Order = new(step.ModRevision, 0);
+        }
+
         return step;
     }
 
@@ -132,7 +179,10 @@ internal sealed record StepRecord
 
     public byte[] ToBytes() => Fields.Write(this, Layout);
 
-    /// <summary>The record of a child that has ended, with all that it may have stored.</summary>
+    /// <summary>
+    /// Rebuilds the record of a child that has ended, for a retry or an undo. The entry does not say whether the child
+    /// has saved a progress, so the record assumes that it has.
+    /// </summary>
     public JobRecord ChildRecord() =>
         JobRecord.Read(Child) with
         {
@@ -141,16 +191,21 @@ internal sealed record StepRecord
             HasProgress = true,
         };
 
-    /// <summary>The entry of a child that has ended, from the child's last record.</summary>
+    /// <summary>
+    /// Returns this entry of a child, updated from the last record that the child wrote at <paramref name="revision"/>.
+    /// If the entry had already ended, that record is the outcome of the child's undo.
+    /// </summary>
     public StepRecord With(JobRecord outcome, long revision)
     {
         string? error =
             outcome.State == JobState.Done ? null : outcome.UndoError ?? outcome.Error ?? "It was cancelled.";
-        JobUndoState undo =
-            outcome.EndsAs is not null ? JobUndoState.Failed
-            : outcome.HasUndo ? JobUndoState.Possible
-            : outcome.IsUndone || State != JobState.Waiting ? JobUndoState.Done
-            : JobUndoState.None;
+        JobUndoState undo = outcome switch
+        {
+            { EndsAs: not null } => JobUndoState.Failed,
+            { HasUndo: true } => JobUndoState.Possible,
+            _ when outcome.IsUndone || State != JobState.Waiting => JobUndoState.Done,
+            _ => JobUndoState.None,
+        };
         StepRecord known = this with { Undo = undo, ChildRound = outcome.Round, ChildHasSteps = outcome.HasSteps };
         if (outcome.Restarts > 0 || outcome.Signals > 0)
         {
@@ -193,7 +248,11 @@ internal sealed record StepRecord
             UndoneAt = UndoneAt,
         };
 
-    /// <summary>An undo or a retry of a child must find its signals, and replay its last run if it has continued as new.</summary>
+    /// <summary>
+    /// Returns the child's stored record, updated with its count of signals and, if it has restarted, its last payload.
+    /// An undo or a retry needs these to find the child's signals, and to replay the last run of a child that has
+    /// continued as new.
+    /// </summary>
     private JobRecord LastRunOf(JobRecord outcome)
     {
         JobRecord child = JobRecord.Read(Child) with { Signals = outcome.Signals, Restarts = outcome.Restarts };
@@ -206,7 +265,10 @@ internal sealed record StepRecord
             };
     }
 
-    /// <summary>A step that has begun, and waits for no time, runs while its job does. A wait ends with its job.</summary>
+    /// <summary>
+    /// Returns the state to show for this entry. An open step that is not waiting for a retry is shown as running while
+    /// its job runs. An open entry of a job that is done or cancelled is shown as cancelled.
+    /// </summary>
     private JobState StateIn(JobRecord job) =>
         State switch
         {
@@ -250,9 +312,20 @@ internal sealed record StepRecord
     }
 }
 
-/// <summary>An end that the holder writes comes after all that it has read. One that another writes has its own revision.</summary>
-/// <param name="Revision">Of the holder's last read of the journal, or of the other's write.</param>
-/// <param name="Sequence">Counts the holder's writes, from 1.</param>
+/// <summary>
+/// A position in the order in which a workflow receives the results and failures of its calls (rule J12).
+/// </summary>
+/// <remarks>
+/// A result that another process writes, as a child does, has the revision of that write. A result that the job's own
+/// worker writes comes after everything that this worker has read. So the worker knows the position before its write,
+/// and can store it in the entry.
+/// </remarks>
+/// <param name="Revision">
+/// The revision of the other process's write, or of the worker's last read of the journal.
+/// </param>
+/// <param name="Sequence">
+/// Counts the results that the worker has written under its claim, from 1. It is 0 for a write of another process.
+/// </param>
 internal readonly record struct StepOrder(long Revision, int Sequence) : IComparable<StepOrder>
 {
     public int CompareTo(StepOrder other) => (Revision, Sequence).CompareTo((other.Revision, other.Sequence));

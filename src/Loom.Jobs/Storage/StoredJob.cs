@@ -2,7 +2,7 @@ using Loom.Store.Transactions;
 
 namespace Loom.Jobs;
 
-/// <summary>One job as a read found it.</summary>
+/// <summary>One job as a read has found it: its record, the folder of its key, and the revisions of that key.</summary>
 internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family folder, long created, long modified)
 {
     public string Id => id;
@@ -13,16 +13,22 @@ internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family fold
 
     public JobState State => record.State;
 
-    /// <summary>For a job that runs, this is the fence of its claim.</summary>
+    /// <summary>
+    /// The revision at which the job entered its folder. For a running job, this is the fencing token of its claim.
+    /// </summary>
     public long CreateRevision => created;
 
     public long ModRevision => modified;
 
     public byte[] Key => field ??= folder[id];
 
-    /// <summary>Holds while the job is the one that was read.</summary>
+    /// <summary>A condition that holds only if the job has not changed since it was read.</summary>
     public Compare Unchanged => Conditions.ModRevision(Key) == modified;
 
+    /// <summary>
+    /// Deserializes a job that was found in a folder. The folder decides the job's state. A job that has just become
+    /// ready gets the revision of that write as its <see cref="JobRecord.Turn"/>.
+    /// </summary>
     public static StoredJob Of(JobKeys keys, JobKeys.Family folder, string id, KeyValue pair)
     {
         JobRecord record = JobRecord.Read(pair.Value);
@@ -35,13 +41,19 @@ internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family fold
         return new StoredJob(id, record, folder, pair.CreateRevision.Number, pair.ModRevision.Number);
     }
 
-    /// <summary>The job among the results of reading its key in each of <see cref="JobKeys.FoldersOf(string)"/>.</summary>
+    /// <summary>
+    /// Returns the job, given the results of reading its key in each folder of <see cref="JobKeys.FoldersOf(string)"/>.
+    /// It returns null if no folder has it.
+    /// </summary>
     public static StoredJob? Of(JobKeys keys, string id, IEnumerable<KeyValue?> pairs) =>
         keys.FoldersOf(id)
             .Zip(pairs, (folder, pair) => pair is null ? null : Of(keys, folder, id, pair))
             .FirstOrDefault(job => job is not null);
 
-    /// <summary>They hold while the job is as a read found it, also if it found none.</summary>
+    /// <summary>
+    /// Returns conditions that hold only while a job is as a read has found it. If <paramref name="job"/> is null, they
+    /// require that there is still no job with this id.
+    /// </summary>
     public static Compare[] ConditionsOf(JobKeys keys, string id, StoredJob? job) =>
         job is null ? [.. keys.FoldersOf(id).Select(one => Conditions.ModRevision(one[id]) == 0)] : [job.Unchanged];
 }

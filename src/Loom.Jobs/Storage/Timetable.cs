@@ -5,13 +5,24 @@ using static Loom.LowLevel.Conditions;
 
 namespace Loom.Jobs;
 
-/// <summary>When a schedule falls due, and what is written then.</summary>
+/// <summary>
+/// Computes when a schedule is due, and builds the transactions that enqueue its jobs. It reads and writes nothing
+/// itself.
+/// </summary>
+/// <remarks>
+/// Every worker runs every schedule, yet each due time must get only one job. So one transaction enqueues the job and
+/// stores the schedule's next time, under the condition that the schedule is unchanged. Only the first worker's
+/// transaction succeeds.
+/// </remarks>
 internal static class Timetable
 {
-    /// <summary>The dates of two workers differ by less. So none pulls back a time that another has just moved on.</summary>
+    /// <summary>
+    /// How far the dates of two workers may differ. A stored time counts as too far ahead only beyond this margin, so
+    /// that no worker moves back a time that another has just advanced.
+    /// </summary>
     public static readonly TimeSpan Slack = TimeSpan.FromMinutes(1);
 
-    /// <summary>Null: no queue wrote these bytes under this name.</summary>
+    /// <summary>Deserializes a schedule. Returns null if the bytes are not a valid schedule with this name.</summary>
     public static JobSchedule? Read(string? name, ReadOnlyMemory<byte> bytes)
     {
         try
@@ -32,8 +43,10 @@ internal static class Timetable
     public static byte[] ToBytes(JobSchedule schedule) =>
         JsonSerializer.SerializeToUtf8Bytes(schedule, JobJson.Default.JobSchedule);
 
-    /// <summary>A new schedule with its first time.</summary>
-    /// <exception cref="ArgumentException">The name, the expression or the zone is wrong, or it never falls due.</exception>
+    /// <summary>Validates a new schedule, and returns it with its first due time.</summary>
+    /// <exception cref="ArgumentException">
+    /// The name, the expression or the time zone is invalid, or the expression is never due.
+    /// </exception>
     public static JobSchedule Checked(
         string name,
         string cron,
@@ -62,7 +75,11 @@ internal static class Timetable
             );
     }
 
-    /// <summary>A server that sets its schedules at its start must not wipe out a time that was missed.</summary>
+    /// <summary>
+    /// Returns the schedule to store when <paramref name="wanted"/> replaces <paramref name="stored"/>. It keeps the
+    /// pause and the last job. It also keeps a time that is already due, so that a server which sets its schedules at
+    /// its start does not erase a missed run.
+    /// </summary>
     public static JobSchedule Replace(JobSchedule? stored, JobSchedule wanted, DateTimeOffset now) =>
         wanted with
         {
@@ -79,9 +96,10 @@ internal static class Timetable
         };
 
     /// <summary>
-    /// The schedule with its next time from now on, if the stored one lies too far ahead: the date was wrong when that was
-    /// written. Null: the stored time is right.
+    /// Corrects a schedule whose next time lies too far ahead, because the date was wrong when it was stored
+    /// (rule J10).
     /// </summary>
+    /// <returns>The schedule with its first due time from now on, or null if the stored time is right.</returns>
     /// <exception cref="ArgumentException">This machine does not know the time zone.</exception>
     public static JobSchedule? PulledBack(JobSchedule schedule, DateTimeOffset now) =>
         schedule.NextRunAt > now + Slack
@@ -92,7 +110,10 @@ internal static class Timetable
             }
             : null;
 
-    /// <summary>Equal for schedules that differ only in how far they have come.</summary>
+    /// <summary>
+    /// Returns a hash of a schedule's definition. It leaves out the next time, the last job and the pause, which change
+    /// while the schedule runs.
+    /// </summary>
     public static string HashOf(JobSchedule schedule) =>
         Convert.ToHexStringLower(
             SHA256.HashData(ToBytes(schedule with { NextRunAt = default, LastJobId = null, IsPaused = false })),
@@ -100,14 +121,17 @@ internal static class Timetable
             8
         );
 
-    /// <summary>Enqueues the due job and moves the schedule on. Of all workers that try this, one succeeds.</summary>
+    /// <summary>
+    /// Returns the transaction that enqueues the due job of a schedule and stores its next time. If several workers
+    /// send it, only one succeeds. It fails while the queue is paused.
+    /// </summary>
     /// <exception cref="ArgumentException">This machine does not know the time zone.</exception>
     public static Transaction Fire(JobKeys keys, JobSchedule schedule, long modRevision, DateTimeOffset now)
     {
         DateTimeOffset after = schedule.Options.CatchUp == JobCatchUp.Each ? schedule.NextRunAt : now;
         byte[] key = keys.Schedule[schedule.Name];
         DateTimeOffset? next = Next(schedule.Cron, schedule.Options.TimeZone, after);
-        Operation Onward(string? last) =>
+        Operation Advance(string? last) =>
             next is { } time
                 ? new PutOperation(key, ToBytes(schedule with { NextRunAt = time, LastJobId = last }))
                 : keys.Schedule.Delete(schedule.Name);
@@ -116,21 +140,22 @@ internal static class Timetable
             $"{schedule.Name}@{schedule.NextRunAt.UtcDateTime:yyyy-MM-ddTHH:mm:ss}Z"
         );
         JobRecord job = schedule.Options.ForJobs().ToRecord(schedule.NextRunAt) with { Trace = null };
-        Operation[] fire = [Onward(id), Enqueue(keys, id, job, schedule)];
+        Operation[] fire = [Advance(id), Enqueue(keys, id, job, schedule)];
         if (schedule is { Options.SkipIfRunning: true, LastJobId: { } last })
         {
-            fire = [new NestedOperation(new(keys.IsNotOpen(last), fire, [Onward(last)]))];
+            fire = [new NestedOperation(new(keys.IsNotOpen(last), fire, [Advance(last)]))];
         }
 
         return new Transaction([ModRevision(key) == modRevision, Missing(keys.Control[QueueControl.Paused])], fire, []);
     }
 
     /// <summary>
-    /// Enqueues one more job, and keeps the next time. It fails if the schedule has changed, or skips while its last job is open.
+    /// Returns the transaction that enqueues an extra job of a schedule now, and keeps its next time. The transaction
+    /// fails if the schedule has changed, or if it has <c>SkipIfRunning</c> and its last job has not ended.
     /// </summary>
     public static Transaction Trigger(JobKeys keys, JobSchedule schedule, long modRevision, DateTimeOffset now)
     {
-        // With the milliseconds, the id cannot take the place of a job that falls due.
+        // Only this id has milliseconds, so it can never collide with the id of a regular job of the schedule.
         string id = string.Create(
             CultureInfo.InvariantCulture,
             $"{schedule.Name}@{now.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fff}Z"
@@ -149,7 +174,10 @@ internal static class Timetable
         );
     }
 
-    /// <summary>The times that pass during a pause are left out.</summary>
+    /// <summary>
+    /// Returns a schedule as paused or resumed. A resumed schedule continues from now, so the times during its pause
+    /// get no jobs.
+    /// </summary>
     public static JobSchedule Paused(JobSchedule stored, bool isPaused, DateTimeOffset now) =>
         stored with
         {
@@ -163,7 +191,11 @@ internal static class Timetable
     private static NestedOperation Enqueue(JobKeys keys, string id, JobRecord job, JobSchedule schedule) =>
         new(JobWrites.AddIfFree(keys, NewJob.Of(id, job, schedule.Payload)));
 
-    /// <summary>Cronos wants both days to match, and crontab either. A schedule that is stored already goes on.</summary>
+    /// <summary>
+    /// Throws if an expression has both a day of the month and a day of the week. Cronos wants both to match and
+    /// crontab either, so the expression is ambiguous. A schedule that is already stored is not checked, and keeps
+    /// running.
+    /// </summary>
     private static void RequireOneKindOfDay(string cron)
     {
         if (

@@ -3,12 +3,14 @@ using Cronos;
 namespace Loom.Jobs;
 
 /// <summary>
-/// The times of a cron expression on the clocks of a time zone. Cronos gets only UTC here. With a zone whose winter
-/// time is the exception, such as Europe/Dublin, it gives times in the past and skips an hour.
+/// Computes when a cron expression is due in a time zone, including the changes of daylight saving time.
 /// </summary>
 /// <remarks>
-/// A time that the clocks skip falls due when they change. A time that they repeat falls due once, unless the expression
-/// is an interval.
+/// <para>Cronos could do that itself, but gets it wrong for a zone whose winter time is the exception, such as
+/// Europe/Dublin: it returns times in the past, and skips an hour. So this class passes only UTC to Cronos, and applies
+/// the zone's offset itself.</para>
+/// <para>A time that the clocks skip is due at the moment of the change. A time that they repeat is due once, unless
+/// the expression is an interval.</para>
 /// </remarks>
 internal sealed class ZonedCron(string cron, TimeZoneInfo zone)
 {
@@ -16,16 +18,20 @@ internal sealed class ZonedCron(string cron, TimeZoneInfo zone)
 
     private readonly CronExpression expression = CronText.Parse(cron);
 
-    /// <summary>As Cronos defines it: the second, minute or hour has a star, a range or a step.</summary>
+    /// <summary>
+    /// Whether the expression is an interval as Cronos defines it: its second, minute or hour has a star, a range or a
+    /// step.
+    /// </summary>
     private bool IsInterval =>
         cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is var fields && fields.Length == 1
             ? fields[0].ToUpperInvariant() is "@EVERY_SECOND" or "@EVERY_MINUTE" or "@HOURLY"
             : fields[..^3].Any(text => text.AsSpan().ContainsAny("*?-/"));
 
-    /// <summary>The first time that is later than this one, in UTC. Null: there is none.</summary>
+    /// <summary>Returns the first due time after <paramref name="time"/>, in UTC, or null if there is none.</summary>
     public DateTimeOffset? After(DateTimeOffset time)
     {
-        // Each round looks for the first time from here on, as if the clocks did not change.
+        // Each round finds the next due time as if the offset stayed the same, and then checks whether the offset
+        // changes before that time.
         DateTimeOffset from = time.ToUniversalTime().AddTicks(1);
         while (true)
         {
@@ -66,7 +72,10 @@ internal sealed class ZonedCron(string cron, TimeZoneInfo zone)
         }
     }
 
-    /// <summary>False: the clocks have shown this time before, and it fell due then.</summary>
+    /// <summary>
+    /// Returns whether a matching time is really due. It is not if the clocks were set back and have shown it before,
+    /// unless the expression is an interval.
+    /// </summary>
     private bool Counts(DateTimeOffset time)
     {
         TimeSpan before = zone.GetUtcOffset(time - Day);
@@ -74,7 +83,10 @@ internal sealed class ZonedCron(string cron, TimeZoneInfo zone)
         return setBack <= TimeSpan.Zero || zone.GetUtcOffset(time - setBack) != before || IsInterval;
     }
 
-    /// <summary>The first moment from the one time through the other that has another offset. Null: there is none.</summary>
+    /// <summary>
+    /// Returns the first moment between <paramref name="from"/> and <paramref name="through"/>, inclusive, at which the
+    /// zone's offset differs from <paramref name="offset"/>. It returns null if there is none.
+    /// </summary>
     private DateTimeOffset? FirstChange(DateTimeOffset from, DateTimeOffset through, TimeSpan offset)
     {
         for (DateTimeOffset same = from.AddTicks(-1); same < through; same += Day)
@@ -85,7 +97,14 @@ internal sealed class ZonedCron(string cron, TimeZoneInfo zone)
                 while ((other - same).Ticks > 1)
                 {
                     DateTimeOffset middle = same.AddTicks((other - same).Ticks / 2);
-                    (same, other) = zone.GetUtcOffset(middle) == offset ? (middle, other) : (same, middle);
+                    if (zone.GetUtcOffset(middle) == offset)
+                    {
+                        same = middle;
+                    }
+                    else
+                    {
+                        other = middle;
+                    }
                 }
 
                 return other;

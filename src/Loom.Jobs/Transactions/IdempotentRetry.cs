@@ -3,19 +3,31 @@ using Loom.Store.Locks;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Repeats a write that is safe to repeat until it has a response. The worker's lease bounds that: without a quorum it
-/// is lost within its time to live, and its claims end with it.
+/// Retries an idempotent write of a worker until it gets a response, for example across a change of leader.
 /// </summary>
+/// <remarks>
+/// The worker's lease bounds the retries. Without a quorum the lease is lost within its TTL, and the worker's claims
+/// end with it.
+/// </remarks>
 internal static class IdempotentRetry
 {
-    /// <summary>By the system's clock: a test's clock must not have to move for a retry.</summary>
+    /// <summary>
+    /// The pause between two tries. It counts real time, so that a test need not move its clock for a retry.
+    /// </summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>After a refusal that only an operator can mend.</summary>
+    /// <summary>The pause after an error that only an operator can fix, such as a full store.</summary>
     public static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(1);
 
-    /// <summary>The response, and whether an earlier try may have been applied too.</summary>
-    /// <exception cref="LoomException">A lasting fault, or the last one. Its outcome is that of all tries.</exception>
+    /// <summary>
+    /// Calls <paramref name="write"/> until it returns, fails with a permanent error, or the lease is lost.
+    /// </summary>
+    /// <returns>
+    /// The response, and whether an earlier try had an unknown outcome, and so may have been applied too.
+    /// </returns>
+    /// <exception cref="LoomException">
+    /// The error is permanent, or was the last before the lease was lost. Its outcome covers all tries.
+    /// </exception>
     public static async ValueTask<(T Response, bool InDoubt)> RunAsync<T>(
         Func<ValueTask<T>> write,
         RenewedLease lease,

@@ -3,19 +3,35 @@ using System.Diagnostics.CodeAnalysis;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Lets transactions that wait together share an entry of the log. Each keeps its own result and its own refusal. None
-/// waits longer than two milliseconds, so the store's own limits bound how many do. Safe from any thread.
+/// Batches concurrent transactions into one entry of the log, so that many small writes of jobs share one commit. It is
+/// thread-safe.
 /// </summary>
+/// <remarks>
+/// <para>The transactions that are waiting are nested into one transaction. To its caller, each behaves as if it had
+/// been sent alone:</para>
+/// <list type="bullet">
+/// <item>It has its own conditions and its own result.</item>
+/// <item>It gets only its own refusal. If the store refuses a batch for good, the batch is split and sent again.</item>
+/// <item>It never shares an entry with another change of the same job, because the conditions of both would hold
+/// (rule J1).</item>
+/// </list>
+/// <para>No transaction waits here for longer than 2 ms. So this class needs no bound on its queue, and the store's own
+/// limits apply.</para>
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The timer holds nothing once it has fired.")]
 internal sealed class SharedEntries(TransactionRunner run)
 {
     public const int MostInEntry = 512;
 
-    // Few entries under way make them full. Between datacenters they take long, and the timer sends further ones.
+    // With few entries in flight, the batches grow large. Between datacenters an entry takes long, so a timer sends
+    // further ones.
     private const int Senders = 2;
-    private const int LongestWaitMilliseconds = 2;
+    private const int MaxWaitMilliseconds = 2;
 
-    /// <summary>Two levels of so many leave most of the default 128 operations to each transaction.</summary>
+    /// <summary>
+    /// How many transactions are nested side by side. With two levels of this width, each transaction still has more
+    /// than half of the default limit of 128 operations.
+    /// </summary>
     private const int Width = 24;
 
     private readonly Lock gate = new();
@@ -23,7 +39,9 @@ internal sealed class SharedEntries(TransactionRunner run)
     private Timer? timer;
     private int sending;
 
-    /// <summary>A smaller request may pass.</summary>
+    /// <summary>
+    /// Returns whether the store has refused a request for its size or its cost, so that a smaller one may succeed.
+    /// </summary>
     public static bool IsTooLarge(LoomException refusal) =>
         refusal.Code
             is LoomErrorCode.RequestTooLarge
@@ -31,22 +49,30 @@ internal sealed class SharedEntries(TransactionRunner run)
                 or LoomErrorCode.RequestTooExpensive
                 or LoomErrorCode.ResponseTooLarge;
 
-    /// <summary>The transactions as a tree. The store limits the lists along one path, and not their sum.</summary>
+    /// <summary>
+    /// Nests many transactions into one. They form a tree, because the store limits the operations along one path of a
+    /// transaction, and not their total.
+    /// </summary>
     public static Transaction Together(IReadOnlyList<Transaction> parts) =>
         parts.Count <= Width
             ? new([], [.. parts.Select(part => new NestedOperation(part))], [])
             : Together([.. parts.Chunk(Width).Select(Together)]);
 
-    /// <summary>The result of each of so many transactions that went <see cref="Together"/>.</summary>
+    /// <summary>
+    /// Splits the result of a transaction that <see cref="Together"/> has made into the results of its
+    /// <paramref name="count"/> parts.
+    /// </summary>
     public static IEnumerable<TransactionResult> Apart(TransactionResult whole, int count) =>
         count <= Width
             ? whole.Results.Cast<TransactionResult>()
             : Apart(whole, (count + Width - 1) / Width).SelectMany(part => part.Results.Cast<TransactionResult>());
 
-    /// <summary>
-    /// A result that is deduplicated and has not succeeded says only that the entry was applied (P2). The caller finds
-    /// out by a read what became of its own transaction.
-    /// </summary>
+    /// <summary>Sends a transaction, together with others that are waiting, and returns its own result.</summary>
+    /// <remarks>
+    /// If the entry had to be sent again, the store only confirms that it was applied, and has not kept its results
+    /// (rule P2). The result then has <c>WasConfirmedByRetry</c> and not <c>Succeeded</c>, and the caller must read to
+    /// learn what became of its transaction.
+    /// </remarks>
     public Task<TransactionResult> RunAsync(Transaction transaction)
     {
         Waiter waiter = new(transaction);
@@ -55,7 +81,8 @@ internal sealed class SharedEntries(TransactionRunner run)
             waiting.Add(waiter);
             if (waiting.Count == 1 && sending < Senders)
             {
-                // Behind the other handlers of the same claim in the thread pool, so that their writes can join.
+                // The sender queues behind the work that is already in the thread pool, such as the handlers that were
+                // claimed together with this one, so that their writes can join the batch.
                 _ = ThreadPool.UnsafeQueueUserWorkItem(
                     static self => _ = self.SendAllAsync(),
                     this,
@@ -66,14 +93,17 @@ internal sealed class SharedEntries(TransactionRunner run)
             {
                 using AsyncFlowControl apart = ExecutionContext.SuppressFlow();
                 timer ??= new Timer(static self => _ = ((SharedEntries)self!).SendAllAsync(), this, -1, -1);
-                _ = timer.Change(LongestWaitMilliseconds, Timeout.Infinite);
+                _ = timer.Change(MaxWaitMilliseconds, Timeout.Infinite);
             }
         }
 
         return waiter.Task;
     }
 
-    /// <summary>The transactions that a function sends wait together, also if a sender is idle.</summary>
+    /// <summary>
+    /// Calls a function, and holds back the transactions that it sends until it returns. So they are batched even if a
+    /// sender is idle.
+    /// </summary>
     public T AtOnce<T>(Func<T> send)
     {
         lock (gate)
@@ -86,23 +116,31 @@ internal sealed class SharedEntries(TransactionRunner run)
     {
         for (bool isFirst = true; Take(isFirst) is { } batch; isFirst = false)
         {
-            // The store checks all conditions of an entry against the state before it. So two changes of one job would both
-            // hold. The second goes alone.
+            // The store checks all conditions of an entry against the state before that entry, so two changes of one
+            // job would both succeed. The second change therefore gets an entry of its own.
             HashSet<KeyRange> changed = [];
-            ILookup<bool, Waiter> byRival = batch.ToLookup(one =>
+            ILookup<bool, Waiter> byConflict = batch.ToLookup(one =>
                 batch.Count > 1
                 && one.Transaction.Compares.Any(on => on.Target == CompareTarget.Mod && !changed.Add(on.Range))
             );
-            await Task.WhenAll(byRival[false].Chunk(MostInEntry).Concat(byRival[true].Chunk(1)).Select(SendAsync))
+            await Task.WhenAll(byConflict[false].Chunk(MostInEntry).Concat(byConflict[true].Chunk(1)).Select(SendAsync))
                 .ConfigureAwait(false);
         }
     }
 
+    /// <summary>
+    /// Returns all waiting transactions, or null if there are none. Unless this is a sender's first call, it also notes
+    /// that the sender's previous batch has ended.
+    /// </summary>
     private List<Waiter>? Take(bool isFirst)
     {
         lock (gate)
         {
-            sending -= isFirst ? 0 : 1;
+            if (!isFirst)
+            {
+                sending--;
+            }
+
             if (waiting.Count == 0)
             {
                 return null;
@@ -110,7 +148,8 @@ internal sealed class SharedEntries(TransactionRunner run)
 
             sending++;
             _ = timer?.Change(Timeout.Infinite, Timeout.Infinite);
-            (List<Waiter> batch, waiting) = (waiting, []);
+            List<Waiter> batch = waiting;
+            waiting = [];
             return batch;
         }
     }
@@ -141,11 +180,11 @@ internal sealed class SharedEntries(TransactionRunner run)
         catch (LoomException refusal)
             when (batch.Length > 1 && refusal is { Outcome: WriteOutcome.NotApplied, MayRetryIfIdempotent: false })
         {
-            // One job must not fail its neighbours.
+            // The refusal may be due to one transaction, which must not fail the others. So try each half alone.
             int half = batch.Length / 2;
             await Task.WhenAll(SendAsync(batch[..half]), SendAsync(batch[half..])).ConfigureAwait(false);
         }
-        // Each caller gets it.
+        // Any other exception goes to every caller of the batch.
         catch (Exception exception)
         {
             Array.ForEach(batch, one => one.TrySetException(exception));

@@ -1,6 +1,6 @@
 namespace Loom.Testing.Clock;
 
-/// <summary>Alarms by their time. The caller holds the clock's lock.</summary>
+/// <summary>A set of alarms, sorted by their due times. The caller must hold the clock's lock.</summary>
 internal sealed class AlarmQueue<T>
     where T : Alarm
 {
@@ -9,7 +9,7 @@ internal sealed class AlarmQueue<T>
     );
     private long order;
 
-    /// <summary>The next alarm of a process that is not paused; null: there is none.</summary>
+    /// <summary>The earliest alarm of a process that is not paused, or null if there is none.</summary>
     public T? Next =>
         alarms.Min is { Process.IsPaused: true }
             ? alarms.FirstOrDefault(static alarm => !alarm.Process.IsPaused)

@@ -2,7 +2,10 @@ using Loom.Store.Locks;
 
 namespace Loom.Testing.Clock;
 
-/// <summary>The next renewal of one holder. The clock does not pass it.</summary>
+/// <summary>
+/// A time that the test's clock must not pass until its owner moves or removes it. The holder of a lease sets it to its
+/// next renewal, so that it does not lose the lease only because its thread is late.
+/// </summary>
 internal sealed class ClockBrake(TestClock clock, ProcessTime process) : Alarm(process), IClockBrake
 {
     private bool disposed;
@@ -17,7 +20,8 @@ internal sealed class ClockBrake(TestClock clock, ProcessTime process) : Alarm(p
             }
             else
             {
-                // Task.Delay counts whole milliseconds, and the brake must stand where its timer does.
+                // Task.Delay counts whole milliseconds, and the brake must be due at the same time as the owner's
+                // timer.
                 clock.Brakes.Set(this, clock.After(delay.Ticks - (delay.Ticks % TimeSpan.TicksPerMillisecond)));
             }
 

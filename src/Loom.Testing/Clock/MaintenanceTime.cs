@@ -1,8 +1,8 @@
 namespace Loom.Testing.Clock;
 
 /// <summary>
-/// The clock of a replica's own tasks, such as automatic compaction: the test's time with the system's timers.
-/// On the test's timers the tasks would look ten million times in an advance of a month.
+/// The clock for a replica's own background tasks, such as automatic compaction. It shows the test's time, but has the
+/// system's timers. On the test's timers, those tasks would run ten million times in an advance of a month.
 /// </summary>
 internal sealed class MaintenanceTime(TestClock clock) : TimeProvider
 {

@@ -4,18 +4,22 @@ using Loom.Store.Locks;
 namespace Loom.Testing.Clock;
 
 /// <summary>
-/// The test's clock as one process sees it. All processes read the same time, and each one has its own timers.
+/// The test's clock as one simulated process sees it. All processes read the same time, but each has its own timers, so
+/// that a test can pause one of them.
 /// </summary>
 internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock, IWorkerFaults
 {
-    /// <summary>Its timers do not fire, and the clock does not wait for its holders. Read under the clock's lock.</summary>
+    /// <summary>
+    /// Whether the process is paused. Its timers then do not fire, and the clock does not wait for it to renew its
+    /// leases. Read it under the clock's lock.
+    /// </summary>
     public bool IsPaused { get; private set; }
 
     public bool KillsAfterEachStep => clock.KillsAfterEachStep;
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    /// <summary>The same on every machine that runs the test.</summary>
+    /// <summary>The time zone is always UTC, so that a test behaves the same on every machine.</summary>
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
 
     public override long GetTimestamp() => clock.Now;

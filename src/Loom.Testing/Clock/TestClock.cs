@@ -1,20 +1,37 @@
 namespace Loom.Testing.Clock;
 
-/// <summary>
-/// The time that a test moves. An advance goes from one event to the next: a timer, a renewal, the end of a lease.
-/// So its cost grows with the events, and not with its length.
-/// </summary>
-/// <param name="start">The time at tick 0.</param>
-/// <param name="gate">The cluster's lock: a write must not come between a step of the clock and that of the leases.</param>
+/// <summary>The simulated time, which passes only when the test advances it.</summary>
+/// <remarks>
+/// <para>A test must be able to pass a month in a moment, with the same result on a slow machine. So an advance jumps
+/// from one event to the next, such as a timer, a renewal or the end of a lease. Its cost grows with the number of
+/// events, and not with its length.</para>
+/// <para>The application's code runs on other threads, and the clock must not outrun it. So the clock moves on only
+/// when these three things hold:</para>
+/// <list type="bullet">
+/// <item>All timers that are due have fired.</item>
+/// <item>No <see cref="ClockBrake"/> is due, so each live holder has renewed its lease.</item>
+/// <item>The job workers have nothing to do now (<see cref="WatchedWorkers"/>).</item>
+/// </list>
+/// </remarks>
+/// <param name="start">The date at tick 0.</param>
+/// <param name="gate">
+/// The cluster's lock. It keeps a write from coming between a step of the clock and the same step of the leases.
+/// </param>
 /// <param name="pass">
-/// Lets at most so many ticks pass for the leases, ends those that are due, and returns how many ticks have passed.
+/// Lets up to the given number of ticks pass for the leases, expires those that are due, and returns how many ticks
+/// have passed.
 /// </param>
 internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long> pass)
 {
-    /// <summary>Real time in which a holder must have renewed. Only a thread that is blocked takes so long.</summary>
+    /// <summary>
+    /// How long the clock waits, in real time, for a renewal of a lease or for a busy worker. Only a blocked thread
+    /// takes so long to renew.
+    /// </summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>Leases count nanoseconds in 63 bits, which are 292 years.</summary>
+    /// <summary>
+    /// The limit on all advances together. Leases count nanoseconds in 63 bits, which last for 292 years.
+    /// </summary>
     private static readonly TimeSpan Longest = TimeSpan.FromDays(200 * 365);
 
     private Task advancing = Task.CompletedTask;
@@ -24,7 +41,10 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
 
     public Lock Gate => gate;
 
-    /// <summary>The workers of jobs learn this through their clock, which is all that they know of a test.</summary>
+    /// <summary>
+    /// Whether workers drop a job after each step, as if they had died. They learn this through their clock, which is
+    /// all that they know of a test.
+    /// </summary>
     public bool KillsAfterEachStep { get; set; }
 
     public AlarmQueue<TestTimer> Timers { get; } = new();
@@ -33,21 +53,24 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
 
     public WatchedWorkers Workers => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
-    /// <summary>Ticks since the start.</summary>
+    /// <summary>The current time, in ticks since the start.</summary>
     public long Now => Volatile.Read(ref now);
 
     public DateTimeOffset UtcNow => start.ToUniversalTime().AddTicks(Now);
 
     public long After(long ticks) => ticks > long.MaxValue - now ? long.MaxValue : now + ticks;
 
-    /// <summary>Wakes an advance that waits for a holder. The caller holds the lock.</summary>
+    /// <summary>Wakes an advance that waits at a brake. The caller must hold the lock.</summary>
     public void BrakesChanged()
     {
         released?.SetResult();
         released = null;
     }
 
-    /// <summary>Advances that are asked for together run one after the other.</summary>
+    /// <summary>
+    /// Moves the clock forward. If <paramref name="runsJobs"/> is true, it also waits for the handlers of jobs at each
+    /// step. Concurrent advances run one after the other.
+    /// </summary>
     public Task AdvanceAsync(TimeSpan by, bool runsJobs, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(by, TimeSpan.Zero);
@@ -57,7 +80,8 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
             promised += by.Ticks;
             Task before = advancing;
 
-            // Without the test's synchronization context, the code behind a timer runs in that timer's callback.
+            // Task.Run leaves the test's synchronization context. Without one, code that awaits a timer continues
+            // inside that timer's callback.
             return advancing = Task.Run(
                 async () =>
                 {
@@ -71,7 +95,8 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
 
     private async Task RunAsync(long target, bool runsJobs, CancellationToken cancellationToken)
     {
-        // When the workers have work again; null: they must be asked, since something has happened.
+        // When the workers next have work, in ticks. It is null if they must be asked again, because something has
+        // happened.
         long? work = null;
         while (true)
         {

@@ -5,7 +5,10 @@ internal sealed class TestTimer(TestClock clock, ProcessTime process, TimerCallb
     : Alarm(process),
         ITimer
 {
-    /// <summary>A callback that calls the store in an endless loop gives the clock back after so many calls.</summary>
+    /// <summary>
+    /// How many calls of the store complete inside one callback. The limit lets the clock continue if the callback
+    /// calls the store in an endless loop.
+    /// </summary>
     private const int CallsInCallback = 100;
 
     [ThreadStatic]
@@ -16,8 +19,8 @@ internal sealed class TestTimer(TestClock clock, ProcessTime process, TimerCallb
     private bool disposed;
 
     /// <summary>
-    /// Whether a call of the store shall complete on this thread. In a timer's callback it does, so the clock waits for
-    /// the work that the timer began.
+    /// Returns whether a call of the store must complete on the calling thread, and counts that call. Inside a timer's
+    /// callback it must, so that the clock waits for the work that the timer has started.
     /// </summary>
     public static bool KeepsThread() => callsLeft > 0 && callsLeft-- > 0;
 
@@ -42,7 +45,7 @@ internal sealed class TestTimer(TestClock clock, ProcessTime process, TimerCallb
             clock.Timers.Set(this, clock.After(dueTime.Ticks));
         }
 
-        // As the system's timers do, one that is due now fires without anything else happening.
+        // A timer that is due now fires without an advance of the clock, as the system's timers do.
         if (dueTime == TimeSpan.Zero)
         {
             _ = ThreadPool.UnsafeQueueUserWorkItem(static timer => timer.FireIfDue(), this, preferLocal: false);
@@ -60,7 +63,7 @@ internal sealed class TestTimer(TestClock clock, ProcessTime process, TimerCallb
                 return;
             }
 
-            // The ticks that a paused process has missed count as one.
+            // The next period counts from now, so all periods that a paused process has missed fire only once.
             if (period > 0)
             {
                 clock.Timers.Set(this, clock.After(period));

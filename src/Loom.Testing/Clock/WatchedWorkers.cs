@@ -3,7 +3,10 @@ using Loom.Store.Locks;
 
 namespace Loom.Testing.Clock;
 
-/// <summary>The workers of jobs that use a test's clock. They run on other threads, and the clock waits for them.</summary>
+/// <summary>
+/// The job workers that use a test's clock. They run on other threads, so the clock waits until they are idle before it
+/// moves on.
+/// </summary>
 internal sealed class WatchedWorkers(TestClock clock)
 {
     private volatile Watched[] all = [];
@@ -19,10 +22,13 @@ internal sealed class WatchedWorkers(TestClock clock)
         return added;
     }
 
-    /// <summary>Waits until no worker has anything to do now. Returns when the first has work again.</summary>
+    /// <summary>
+    /// Waits until no worker has anything to do now, and returns the earliest time at which one will have work again.
+    /// </summary>
     public async Task<DateTimeOffset> SettleAsync(bool withHandlers, CancellationToken cancellationToken)
     {
-        // One worker may give another work just after that one was asked. So two rounds in a row must find all idle.
+        // One worker may create work for another just after that one was asked. So if there are several, two rounds in
+        // a row must find them all idle.
         long began = Stopwatch.GetTimestamp();
         for (int round = 0, quiet = 0; ; round++)
         {

@@ -7,13 +7,20 @@ using Loom.Store.Commands;
 namespace Loom.Testing.Cluster;
 
 /// <summary>
-/// Steps all members on the caller's thread, until the call has its result and the cluster is at rest.
-/// Consensus has a time of its own, which passes only in here. So a timeout of seconds takes no real time, and a slow
-/// machine causes none. Used under the cluster's lock.
+/// Runs all members step by step on the caller's thread, until a call has its result and the cluster is at rest. Use it
+/// only under the cluster's lock.
 /// </summary>
+/// <remarks>
+/// Consensus needs timeouts, but a test must neither wait for them nor depend on the speed of its machine. So consensus
+/// has its own simulated time, which passes only in this loop, and is separate from the test's clock. An election
+/// timeout of seconds then takes no real time and expires no lease, and a slow machine causes no timeout.
+/// </remarks>
 internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
 {
-    /// <summary>The time of one round of steps, ns. Time must pass, or no limit would end a run.</summary>
+    /// <summary>
+    /// The least time that one round of steps takes, in nanoseconds. Time must pass in each round, or a run would never
+    /// reach its limit.
+    /// </summary>
     private const long Round = 10_000;
 
     private const long NanosecondsPerTick = 100;
@@ -26,17 +33,19 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
 
     public LeaseTime LeaseTime { get; } = new();
 
-    /// <summary>The time of consensus, ns.</summary>
+    /// <summary>The current time of consensus, in nanoseconds.</summary>
     public long Now { get; private set; } = 1_000_000_000;
 
-    /// <summary>The deadline of a call that begins now.</summary>
+    /// <summary>The deadline of a call that starts now, in the time of consensus.</summary>
     public long Deadline => Now + (options.RequestTimeout.Ticks * NanosecondsPerTick);
 
-    /// <summary>The member that leads a quorum; null: there is none.</summary>
+    /// <summary>The member that is the leader and reaches a quorum, or null if there is none.</summary>
     public SteppedMember? Leader =>
         Network.Members.FirstOrDefault(member => HasQuorum(member) && member.Board.Status.Role == ReplicaRole.Leader);
 
-    /// <summary>After a start or a fault: returns when every member has noticed it, and a quorum has a leader.</summary>
+    /// <summary>
+    /// Runs the members after a start or a fault, until each has noticed it, and a quorum has a leader.
+    /// </summary>
     public void Settle(bool afterFault)
     {
         Network.Reconnect();
@@ -46,14 +55,20 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
         Run(() => Now >= until);
     }
 
-    /// <summary>Gives a call to a member, and returns when <paramref name="isDone"/> says so.</summary>
+    /// <summary>
+    /// Passes a call to a member, and runs the members until <paramref name="isDone"/> returns true and the cluster is
+    /// at rest.
+    /// </summary>
     public void Ask(SteppedMember member, ReplicaEvent call, Func<bool> isDone)
     {
         member.Post(call);
         Run(isDone);
     }
 
-    /// <exception cref="RaftException">The response of the member.</exception>
+    /// <summary>
+    /// Passes a request to a member, runs the members until it is answered, and returns its response.
+    /// </summary>
+    /// <exception cref="RaftException">The member has responded with an error.</exception>
     public T Ask<T>(SteppedMember member, Call<T> call, ReplicaEvent request)
     {
         ValueTask<T> response = call.Task;
@@ -61,7 +76,8 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
         return response.GetAwaiter().GetResult();
     }
 
-    /// <exception cref="RaftException">The response of the member.</exception>
+    /// <summary>Proposes a write at a member, and runs the members until it has a result.</summary>
+    /// <exception cref="RaftException">The member has responded with an error.</exception>
     public ProposalResult Propose(
         SteppedMember member,
         ReadOnlyMemory<byte> payload,
@@ -78,9 +94,10 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
     }
 
     /// <summary>
-    /// Lets at most so many ticks of the test's clock pass, up to the end of the next lease, and ends what is due.
-    /// Without a leader the leases stand still, as in a real cluster (T5). Returns the ticks that have passed.
+    /// Lets up to <paramref name="ticks"/> of the test's clock pass for the leases, but only until the next lease is
+    /// due, and expires what is due. Without a leader the leases stand still, as in a real cluster (rule T5).
     /// </summary>
+    /// <returns>How many ticks have passed.</returns>
     public long Pass(long ticks)
     {
         if (Leader is not { } leader)
@@ -98,7 +115,7 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
             due.Sort();
             byte[] payload = CommandWriter.Encode(new LeaseExpireCommand(leader.Board.Status.Term, due));
 
-            // An alarm may refuse it. Then the leases stay, as in a real cluster.
+            // An alarm of the cluster may refuse this entry. The leases then stay, as in a real cluster.
             if (Propose(leader, payload, isReserved: true).Outcome.Code != 0)
             {
                 break;
@@ -131,7 +148,10 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
         );
     }
 
-    /// <summary>The members of a quorum have applied their leader's log, and all others know that they have none.</summary>
+    /// <summary>
+    /// Returns whether the members of the quorum have applied their leader's whole log, and all other members know that
+    /// they have no quorum.
+    /// </summary>
     private bool IsAtRest()
     {
         foreach (SteppedMember member in Network.Members.Where(member => !member.IsDead))

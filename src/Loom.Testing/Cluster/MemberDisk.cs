@@ -4,17 +4,18 @@ using Loom.Testing.Disk;
 
 namespace Loom.Testing.Cluster;
 
-/// <summary>
-/// What outlives a crash of a member: the shipped log, in memory. A member writes and flushes each batch in one step, and
-/// dies only between steps. So a power loss finds no entry, vote or commit hint in these files that it could take.
-/// </summary>
+/// <summary>The disk of one member, which survives its crash. It holds Loom's real log, in memory.</summary>
+/// <remarks>
+/// A member writes and flushes each batch in one step, and dies only between steps. So these files never have an
+/// unflushed entry, vote or commit hint that a power loss could destroy.
+/// </remarks>
 internal sealed class MemberDisk(Member member, Configuration initial)
 {
     public const ulong ClusterId = 0x7E57;
 
     private const string Directory = "raft";
 
-    // Small, because a restart reads a whole segment.
+    // The segments are small, because a restart reads a whole segment.
     private static readonly DurableLogOptions Sizes = new()
     {
         SegmentBytes = 1024 * 1024,
@@ -22,7 +23,7 @@ internal sealed class MemberDisk(Member member, Configuration initial)
         SpareSegments = 1,
     };
 
-    // The log is never cut: a member that was away finds all that it lacks, and needs no snapshot.
+    // The log is never trimmed. So a member that was away finds all entries that it lacks, and needs no snapshot.
     private readonly MemoryFileSystem disk = new(capacityBytes: 1L << 30);
 
     public Member Member => member;

@@ -5,9 +5,13 @@ using Loom.Testing.Clock;
 namespace Loom.Testing.Cluster;
 
 /// <summary>
-/// One voter in each of some datacenters, with their clock and their faults. One lock guards all of it, and no code of
-/// the application runs under that lock.
+/// The cluster behind <see cref="LoomTestStore"/> and <see cref="LoomTestCluster"/>: one voter in each datacenter, the
+/// test's clock, and the faults that a test can inject.
 /// </summary>
+/// <remarks>
+/// One lock guards all of it, and no code of the application runs under that lock. Each call first applies the writes
+/// that are in flight, so that a fault or an advance of the clock never overtakes an earlier write.
+/// </remarks>
 internal sealed class MemoryCluster : IAsyncDisposable
 {
     private static readonly DateTimeOffset DefaultStart = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -110,7 +114,10 @@ internal sealed class MemoryCluster : IAsyncDisposable
     private static Member Voter(string datacenter, int position) =>
         new(new MemberId((ulong)position + 1), 1, datacenter, datacenter, MemberRole.Voter, [], []);
 
-    /// <summary>The application's own options may be given: what they say of members and files does not count.</summary>
+    /// <summary>
+    /// Returns a validated copy of the options. It resets those for members and files, so that a test can pass the
+    /// application's own options.
+    /// </summary>
     private static LoomOptions Checked(LoomOptions? options)
     {
         LoomOptions defaults = new();

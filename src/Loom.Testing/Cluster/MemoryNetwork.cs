@@ -5,8 +5,8 @@ using Loom.Raft.Replica;
 namespace Loom.Testing.Cluster;
 
 /// <summary>
-/// Carries messages between members at once and in order, or drops them. It holds none, so it needs no bound. Used under
-/// the cluster's lock.
+/// The network between the members. It delivers each message at once and in order, or drops it. It queues nothing, so
+/// it needs no bound. Use it only under the cluster's lock.
 /// </summary>
 internal sealed class MemoryNetwork
 {
@@ -14,13 +14,15 @@ internal sealed class MemoryNetwork
     private readonly HashSet<MemberId> cut = [];
     private readonly HashSet<(SteppedMember From, SteppedMember To)> channels = [];
 
-    /// <summary>The newest life of each member.</summary>
+    /// <summary>The members, each as it was last started. A member that was killed stays in this list.</summary>
     public IReadOnlyList<SteppedMember> Members => members;
 
-    /// <summary>What this member sends arrives, and it receives nothing.</summary>
+    /// <summary>
+    /// A member that receives nothing, although what it sends still arrives. The default value means none.
+    /// </summary>
     public MemberId Deaf { get; set; }
 
-    /// <summary>The member takes the place of its former life.</summary>
+    /// <summary>Adds a member that has just started. It replaces an earlier instance with the same id.</summary>
     public void Attach(SteppedMember member)
     {
         members.RemoveAll(former => former.Id == member.Id);
@@ -31,7 +33,7 @@ internal sealed class MemoryNetwork
 
     public void Heal(MemberId member) => cut.Remove(member);
 
-    /// <summary>The member runs, and is not cut off.</summary>
+    /// <summary>Returns whether a member is running, and is not cut off.</summary>
     public bool IsOnline(SteppedMember member) => member.Runs && !cut.Contains(member.Id);
 
     public void Send(MemberId from, ReplicaEffects effects)
@@ -47,7 +49,9 @@ internal sealed class MemoryNetwork
         }
     }
 
-    /// <summary>Tells the members which connections have ended or begun since the last call, as a transport does.</summary>
+    /// <summary>
+    /// Tells the members which connections have closed or opened since the last call, as a real transport does.
+    /// </summary>
     public void Reconnect()
     {
         foreach ((SteppedMember from, SteppedMember to) in channels.Where(l => !IsUp(l.From, l.To)).ToArray())

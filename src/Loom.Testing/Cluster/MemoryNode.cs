@@ -10,10 +10,17 @@ using Loom.Testing.Clock;
 
 namespace Loom.Testing.Cluster;
 
-/// <summary>What a store calls in place of <see cref="RaftNode"/>. Calls take turns, in the order in which they were made.</summary>
+/// <summary>
+/// What a test store calls in place of <see cref="RaftNode"/>. It passes each call to its member, and runs the
+/// <see cref="ConsensusLoop"/> until the call has a result. Calls run one at a time, in the order in which they were
+/// made.
+/// </summary>
 internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, WritesInFlight writes, Lock gate) : IRaftNode
 {
-    /// <summary>The next write of the application leaves this member, and then the member is cut off.</summary>
+    /// <summary>
+    /// Whether this member is cut off just after it has sent the application's next write, so that the write gets no
+    /// response.
+    /// </summary>
     public bool CutsDuringNextWrite { get; set; }
 
     public Configuration Configuration => member.Board.Configuration;
@@ -28,7 +35,8 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
             {
                 RaftNodeStatus status = member.Board.Status;
 
-                // With both times equal, the store's tasks never write an entry that only marks the time.
+                // While both times are equal, the store's background tasks never write an entry that only marks the
+                // time.
                 return status with
                 {
                     ClusterTime = loop.LeaseTime.Now,
@@ -47,7 +55,8 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
     {
         ReadOnlyMemory<byte> payload = body.Payload;
 
-        // A renewal never leaves its thread: the next one would queue behind it, while the clock moves on.
+        // A renewal is applied on the caller's thread. Otherwise the next one would queue behind it while the clock
+        // moves on.
         if (CommandWriter.KindOf(payload.Span) == CommandKind.LeaseRenew)
         {
             return new(Call(() => loop.Propose(member, payload, isReserved), cancellationToken));
@@ -114,7 +123,8 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
             return loop.Propose(member, payload, isReserved);
         }
 
-        // The first write of a member waits for its session, and would never leave. This entry opens one, and does nothing.
+        // A member's first write waits for its session, so it would never be sent. This entry changes nothing, but
+        // opens the session.
         _ = loop.Propose(member, CommandWriter.Encode(new LeaseExpireCommand(0, [])), isReserved: true);
         CutsDuringNextWrite = false;
         loop.Network.Deaf = member.Id;
@@ -159,7 +169,8 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
         }
         finally
         {
-            // A real call gives its thread back. Without that, a loop of calls would never return to its starter.
+            // A real call yields its thread. Without that, a method that calls the store in a loop would never return
+            // its task to its caller.
             if (!TestTimer.KeepsThread())
             {
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

@@ -3,7 +3,10 @@ using Loom.Testing.Clock;
 
 namespace Loom.Testing.Cluster;
 
-/// <summary>One life of a member with its store, and the processes that use it. Used under the cluster's lock.</summary>
+/// <summary>
+/// A member from its start to its crash, with its store and the simulated processes that use it. Use it only under the
+/// cluster's lock.
+/// </summary>
 internal sealed class RunningMember : IAsyncDisposable
 {
     private readonly SteppedMember member;
@@ -37,13 +40,17 @@ internal sealed class RunningMember : IAsyncDisposable
         return process;
     }
 
-    /// <summary>Ends the member and its processes at once. <see cref="DisposeAsync"/> follows, outside of the lock.</summary>
+    /// <summary>
+    /// Kills the member and its processes at once. Call <see cref="DisposeAsync"/> afterwards, outside of the lock.
+    /// </summary>
     public void Crash()
     {
         processes.ForEach(static process => process.Kill());
         member.Crash();
     }
 
-    /// <summary>Ends the tasks and the watches of the dead store. They can write nothing any more.</summary>
+    /// <summary>
+    /// Ends the background tasks and the watches of the store after a crash. They can no longer write anything.
+    /// </summary>
     public ValueTask DisposeAsync() => replica.DisposeAsync();
 }

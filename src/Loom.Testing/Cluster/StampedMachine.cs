@@ -2,7 +2,10 @@ using Loom.Raft;
 
 namespace Loom.Testing.Cluster;
 
-/// <summary>The shipped state machine, whose entries carry the test's time.</summary>
+/// <summary>
+/// Wraps Loom's real state machine, and replaces the cluster time of each entry with that of <see cref="LeaseTime"/>.
+/// So leases follow the test's clock, and not the time of consensus.
+/// </summary>
 internal sealed class StampedMachine(IReplicatedStateMachine machine, LeaseTime time) : IReplicatedStateMachine
 {
     public void ApplyBatch(ReadOnlySpan<CommittedEntry> entries, Span<ApplyResult> results)

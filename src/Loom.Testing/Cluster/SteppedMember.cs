@@ -14,8 +14,9 @@ using Loom.Testing.Storage;
 namespace Loom.Testing.Cluster;
 
 /// <summary>
-/// One life of a member: the shipped core, log, applier and state machine, without the threads of a host (T2).
-/// <see cref="Step"/> does the work of the loop, the log writer and the applier. Used under the cluster's lock.
+/// A member from its start to its crash. It has Loom's real consensus core, log, applier and state machine, but none of
+/// the threads of a host (rule T2). Each <see cref="Step"/> does the work of the loop, the log writer and the applier.
+/// Use it only under the cluster's lock.
 /// </summary>
 internal sealed class SteppedMember
 {
@@ -32,7 +33,7 @@ internal sealed class SteppedMember
         applier = new Applier(new StampedMachine(Machine, time), Sessions);
         OpenedState opened = applier.Open(new StateOrigin(MemberDisk.ClusterId, Id, log.BaseIndex, log.LastIndex));
 
-        // Fixed seeds: the same test has the same leaders in every run.
+        // The seeds are fixed, so that the same test has the same leaders in every run.
         ulong life = (Id.Value << 32) | disk.Starts;
         RaftCore core = new(
             new RaftCoreOptions
@@ -78,7 +79,7 @@ internal sealed class SteppedMember
 
     public LoomStateMachine Machine { get; } = new(new KeyIndex(), new MemoryRecordStore());
 
-    /// <summary>Any thread may read it.</summary>
+    /// <summary>The status that the member has last published. Any thread may read it.</summary>
     public StatusBoard Board { get; }
 
     public WaitingCalls Calls { get; } = new();
@@ -87,7 +88,10 @@ internal sealed class SteppedMember
 
     public bool Runs => !IsDead && replica.Failure is null;
 
-    /// <summary>When it wants its next step, in the time of consensus; 0: at once.</summary>
+    /// <summary>
+    /// When the member needs its next step, in nanoseconds of the time of consensus. It is 0 if the member needs one at
+    /// once.
+    /// </summary>
     public long DueAt
     {
         get =>
@@ -119,14 +123,16 @@ internal sealed class SteppedMember
         }
         catch (Exception error)
         {
-            // As in a host, this ends the member, and every later call says why.
+            // As in a real host, this error stops the member, and every later call reports it.
             Post(new HostFailed(error is NoSpaceException ? MemberDisk.Full(error) : error));
         }
     }
 
     public void Publish() => Board.Publish(replica.CaptureStatus(), replica.Core.Configuration);
 
-    /// <summary>A power loss: it hands nothing over, closes no file, and tells no other member.</summary>
+    /// <summary>
+    /// Simulates a power loss. The member transfers no leadership, closes no file, and tells no other member.
+    /// </summary>
     public void Crash()
     {
         IsDead = true;

@@ -2,8 +2,13 @@ using Loom.Raft.Platform;
 
 namespace Loom.Testing.Disk;
 
-/// <summary>Files in memory. A write is durable at once, so a flush has nothing to do. One thread at a time.</summary>
-/// <param name="capacityBytes">What all files together may hold. Beyond it, a write fails as on a full disk.</param>
+/// <summary>
+/// A file system in memory, on which the real log runs. Each write counts as durable at once, so a flush does nothing.
+/// It is not thread-safe.
+/// </summary>
+/// <param name="capacityBytes">
+/// How many bytes all files together may hold. Beyond that, a write fails as on a full disk.
+/// </param>
 internal sealed class MemoryFileSystem(long capacityBytes) : IFileSystem
 {
     private readonly SortedDictionary<string, MemoryFile> files = new(StringComparer.Ordinal);
@@ -44,8 +49,8 @@ internal sealed class MemoryFileSystem(long capacityBytes) : IFileSystem
     }
 
     /// <summary>
-    /// The log fills a whole page for each write, mostly with zeros. A page is kept without the zeros at its end, so the
-    /// renewals of a lease over many simulated days take little memory.
+    /// A file in memory, which keeps each page without the zeros at its end. The log fills a whole page for each write,
+    /// largely with zeros. So the renewals of a lease over many simulated days take little memory.
     /// </summary>
     private sealed class MemoryFile(MemoryFileSystem disk) : IFile
     {

@@ -4,9 +4,11 @@ using Loom.Store.Mvcc;
 namespace Loom.Testing.Storage;
 
 /// <summary>
-/// The twin of the FASTER store for the simulator and for tests: same contract, nothing on a disk.
+/// A record store in memory, for the simulator and for tests. It has the same contract as the store that uses FASTER.
 /// </summary>
-/// <param name="beginCheckpoint">Keeps what shall survive this store. Null: it takes no checkpoints.</param>
+/// <param name="beginCheckpoint">
+/// Takes a checkpoint, and so keeps what must survive this object. If it is null, the store takes no checkpoints.
+/// </param>
 internal sealed class MemoryRecordStore(
     Func<MemoryRecordStore, StoredState, Action<Exception?>, bool>? beginCheckpoint = null
 ) : IRecordStore
@@ -16,7 +18,7 @@ internal sealed class MemoryRecordStore(
     private long size;
     private bool closed;
 
-    /// <summary>Records that are there.</summary>
+    /// <summary>How many records the store has.</summary>
     public int Count
     {
         get
@@ -31,10 +33,10 @@ internal sealed class MemoryRecordStore(
     /// <summary>How many records were read.</summary>
     public long Reads { get; private set; }
 
-    /// <summary>Called before many are read.</summary>
+    /// <summary>A hook for tests, which is called before each <see cref="ReadMany"/>.</summary>
     public Action? Reading { get; set; }
 
-    /// <summary>Called before each is appended.</summary>
+    /// <summary>A hook for tests, which is called before each record is appended.</summary>
     public Action? Appending { get; set; }
 
     public long SizeBytes
@@ -57,8 +59,8 @@ internal sealed class MemoryRecordStore(
             ThrowIfClosed();
             if (records.TryGetValue(key, out byte[]? existing))
             {
-                // The same record again is a replay; another one under the same revision means that apply is not a
-                // function of the log (T4).
+                // The same record may come again when the log is replayed. Other bytes under the same revision mean
+                // that applying the log is not deterministic (rule T4).
                 if (!existing.AsSpan().SequenceEqual(copy))
                 {
                     throw new InvalidOperationException(
@@ -98,7 +100,7 @@ internal sealed class MemoryRecordStore(
     public bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed) =>
         beginCheckpoint?.Invoke(this, state(), completed) ?? false;
 
-    /// <summary>All records as they are now, in revision order.</summary>
+    /// <summary>Returns all records as they are now, in the order of their revisions.</summary>
     internal KeyValuePair<RecordKey, byte[]>[] All()
     {
         lock (gate)

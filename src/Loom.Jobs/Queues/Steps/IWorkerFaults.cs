@@ -1,8 +1,8 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// The faults that a test asks of the workers. The clock of Loom.Testing implements this interface, because the clock is
-/// all that a worker knows of a test.
+/// The faults that a test can inject into workers. The clock of Loom.Testing implements this interface, because the
+/// clock is all that a worker knows of a test.
 /// </summary>
 internal interface IWorkerFaults
 {

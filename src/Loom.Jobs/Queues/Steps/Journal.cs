@@ -4,25 +4,42 @@ using static Loom.LowLevel.Conditions;
 
 namespace Loom.Jobs;
 
-/// <summary>
-/// Reads and writes the steps of a job for its holder. Each write has the fence, and the condition that its entry is
-/// unchanged. So it can be repeated (J11).
-/// </summary>
+/// <summary>Reads and writes the journal of a workflow, for the worker that holds its job.</summary>
+/// <remarks>
+/// <para>A replay trusts the journal, so an entry must never be written twice or by a worker that has lost the job. And
+/// calls that run in parallel finish in any order, while each replay must see them in the same one. These invariants
+/// ensure both:</para>
+/// <list type="bullet">
+/// <item>Each write has the conditions that the claim still exists, and that its entry is unchanged. So it can be
+/// retried after a lost response, and is applied at most once (rule J11).</item>
+/// <item>A call that ends gets its position in the order of delivery before its entry is written. Until that write is
+/// over, <see cref="FirstWriting"/> holds back all later results. So this run sees the same order as each replay
+/// (rule J12).</item>
+/// <item>A new entry leaves a tenth of the quota free, unless its step has already run or its job is stopped
+/// (rule J5).</item>
+/// </list>
+/// </remarks>
 internal sealed class Journal(HeldJob held, StepEntries entries, int version)
 {
     private readonly JobKeys.Family steps = held.Keys.StepsOf(held.Record);
 
-    // The places of the ends that are being written. No later end may be delivered before them (J12).
+    // The positions of the results that are being written. No later result may be delivered before them (rule J12).
     private readonly SortedSet<StepOrder> writing = [];
     private readonly Lock gate = new();
     private int sequence;
 
     public StepEntries Entries => entries;
 
-    /// <summary>Whether the store has refused the last growth of a journal here. Each step must then be recorded before it runs (J5).</summary>
+    /// <summary>
+    /// Whether the store was recently too full for a new entry, of this job or of another in this worker. Each step
+    /// must then be recorded before it runs, so that the refusal comes before the work is done (rule J5).
+    /// </summary>
     public bool IsShortOfSpace => held.Worker.IsShortOfSpace || held.Waited.WaitsFor == JournalFullException.WaitsFor;
 
-    /// <summary>The first end that is being written, or null if none is.</summary>
+    /// <summary>
+    /// The position of the first result that is being written, or null if none is. The workflow may receive only
+    /// results before it.
+    /// </summary>
     public StepOrder? FirstWriting
     {
         get
@@ -34,17 +51,25 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         }
     }
 
+    /// <summary>Whether the job has changed since the journal was last read, so that it must be read again.</summary>
     public bool IsStale => Entries.Revision < held.ChangedAt;
 
     public string ChildId(string name) => held.Id + JobKeys.ChildSeparator + name;
 
     public JobKeys KeysOf(StepRecord child) => child.Queue == held.Keys.Queue ? held.Keys : new(child.Queue!);
 
-    /// <summary>Whether the stored entry of a step says already that this attempt runs.</summary>
+    /// <summary>
+    /// Returns whether the stored entry of a step already shows that this attempt is running, so that it need not be
+    /// written.
+    /// </summary>
     public bool Shows(StepRecord begun) =>
         entries.Find(begun.Key) is { DueAt: null } shown && shown.State == begun.State && shown.Undo == begun.Undo;
 
-    /// <summary>The entry of a call that ends now. Its place is reserved until <see cref="Release"/>.</summary>
+    /// <summary>
+    /// Returns the entry to write for a call that ends now: as done, or as failed for good if there is an
+    /// <paramref name="error"/>. It reserves the call's position in the order of delivery, until the caller calls
+    /// <see cref="Release"/>.
+    /// </summary>
     public StepRecord Ended(StepCall call, StepRecord entry, string? error)
     {
         lock (gate)
@@ -73,7 +98,10 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         }
     }
 
-    /// <summary>Records that the workflow gets the cancel here, behind all ends so far. No other write may be under way.</summary>
+    /// <summary>
+    /// Records that the workflow receives the cancel of its job at this point, after all results so far. No other write
+    /// may be in flight.
+    /// </summary>
     public Task WriteCancelAsync()
     {
         DateTimeOffset now = held.Store.Time.GetUtcNow();
@@ -93,13 +121,18 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         );
     }
 
-    /// <summary>After a retry, the workflow no longer gets a recorded cancel.</summary>
+    /// <summary>
+    /// Marks a recorded cancel as withdrawn, so that the workflow does not receive it again after a retry of the job.
+    /// </summary>
     public Task WithdrawCancelAsync() =>
         entries.Find(StepRecord.CancelKey) is { HasEnded: true } cancel
             ? WriteStepAsync(cancel with { State = JobState.Cancelled }, null)
             : Task.CompletedTask;
 
-    /// <summary>Writes an entry that only the holder changes, together with the user's transaction.</summary>
+    /// <summary>
+    /// Writes an entry that only this worker changes, together with the application's own writes if there are any. It
+    /// throws if the stored entry has changed meanwhile.
+    /// </summary>
     public async Task WriteStepAsync(StepRecord entry, Func<LoomTransaction, Task>? commit)
     {
         entry = entry with { ModRevision = entries.Find(entry.Key)?.ModRevision ?? 0 };
@@ -113,16 +146,21 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
 
     public ValueTask ReadAsync() => held.RepeatAsync(() => held.Reads.StepsAsync(held.Record, Entries, held.Token));
 
-    /// <summary>Enqueues a child, or lets it go on, together with its entry.</summary>
-    /// <exception cref="InvalidOperationException">A child of another parent has its id.</exception>
+    /// <summary>
+    /// Enqueues a child, and writes its entry in the same transaction. This is used for the first call, for a retry,
+    /// and for the child's undo.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">A child of another parent has the same id.</exception>
     public async Task EnqueueAsync(StepRecord entry, JobRecord child, IEnumerable<Operation> more)
     {
-        (JobKeys keys, string id) = (KeysOf(entry), ChildId(entry.Name));
+        JobKeys keys = KeysOf(entry);
+        string id = ChildId(entry.Name);
         List<Operation> writes = JobWrites.Move(keys, id, null, child, held.Store.Time.GetUtcNow());
         bool isWritten = await WriteAsync(
                 entry with
                 {
-                    // The record for an undo is cancelled, and has no order. A later retry must not begin with that one.
+                    // The record for an undo is cancelled and has no order key. A later retry must not start from it,
+                    // so the entry keeps the earlier record.
                     Child = entry.State == JobState.Waiting ? child.ToBytes() : entry.Child,
                     Begun = Entries.Revision,
                     CalledAt = entry.State == JobState.Waiting ? Entries.Revision : entry.CalledAt,
@@ -140,11 +178,16 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         }
     }
 
-    /// <summary>False: a condition did not hold, or the entry has changed. The journal is stale then.</summary>
-    /// <param name="entry">With the revision of the entry that it replaces.</param>
-    /// <param name="conditions">Of <paramref name="more"/>.</param>
-    /// <param name="more">Other writes of the job.</param>
-    /// <param name="commit">The user's transaction.</param>
+    /// <summary>Writes an entry of the journal, and adds it to <see cref="Entries"/>.</summary>
+    /// <param name="entry">
+    /// The new entry. Its <see cref="StepRecord.ModRevision"/> must be that of the entry that it replaces, or 0.
+    /// </param>
+    /// <param name="conditions">Further conditions of the write.</param>
+    /// <param name="more">Further writes of the job, for the same transaction.</param>
+    /// <param name="commit">Adds the application's own reads and writes to the transaction.</param>
+    /// <returns>
+    /// False if a condition did not hold or the entry has changed. The journal in memory is then out of date.
+    /// </returns>
     public async Task<bool> WriteAsync(
         StepRecord entry,
         Compare[]? conditions = null,
@@ -185,17 +228,21 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         return true;
     }
 
-    /// <summary>The leases of the step's own puts wait for a full store too, or the finished step would run again.</summary>
+    /// <summary>
+    /// Returns the pause before the grant of a lease for the step's own puts is retried, or null to give up. It also
+    /// waits for a full store, because the finished step would otherwise run again.
+    /// </summary>
     private TimeSpan? PauseBeforeRegrant(LoomException error) =>
         JobRunner.CanBeMended(error) && !held.Token.IsCancellationRequested
             ? IdempotentRetry.AfterRefusal
             : held.PauseBeforeRetry(error);
 
     /// <summary>
-    /// A new entry leaves a tenth of the quota free, so that jobs can still be claimed, ended and undone (J5). Only a step
-    /// that has already begun its work may use that reserve.
+    /// Sends the write of an entry. A new entry must leave a tenth of the quota free, so that jobs can still be
+    /// claimed, ended and undone (rule J5). Only a step that has already done work, and a job that is stopped, may use
+    /// that reserve.
     /// </summary>
-    /// <exception cref="JournalFullException">The call has not begun, and must wait for space.</exception>
+    /// <exception cref="JournalFullException">The call has not started, and must wait for space.</exception>
     private async ValueTask<TransactionResult> SendLeavingReserveAsync(
         StepRecord entry,
         Compare[] guards,
@@ -207,7 +254,7 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         {
             try
             {
-                // The mark takes the place of the condition that the entry is missing, which it implies.
+                // IsGrowth replaces the condition that the entry is missing, because it implies that.
                 Compare[] marked = [Backlog.IsGrowth(((PutOperation)writes[0]).Key), guards[0], .. guards.AsSpan(2)];
                 TransactionResult result = await SendAsync(entry, marked, writes, own).ConfigureAwait(false);
                 held.Worker.IsShortOfSpace = false;
@@ -226,7 +273,11 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         return await SendAsync(entry, guards, writes, own).ConfigureAwait(false);
     }
 
-    /// <summary>A step has done its work by now. So its record waits for a full store, and no token cuts a try short.</summary>
+    /// <summary>
+    /// Sends the write of an entry until its outcome is known. The step has done its work by now, so this waits while
+    /// the store is full, and no token cancels a try. If a guard may have failed, it reads the entry to see whether an
+    /// earlier try has stored it.
+    /// </summary>
     private async ValueTask<TransactionResult> SendAsync(
         StepRecord entry,
         Compare[] guards,
@@ -267,7 +318,9 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
     }
 }
 
-/// <summary>The store is too full for a further call of a workflow. The job leaves its worker, and tries again later.</summary>
+/// <summary>
+/// Thrown if the store is too full for a further call of a workflow. The job is suspended, and tries again later.
+/// </summary>
 internal sealed class JournalFullException(LoomException refusal) : Exception(refusal.Message, refusal)
 {
     public const string WaitsFor = "space in the store";

@@ -1,27 +1,45 @@
 namespace Loom.Jobs;
 
-/// <summary>The unread signals of a job, in the order of their sending, as its holder knows them (J11).</summary>
+/// <summary>
+/// The unread signals of a job in the order of their sending, as the worker that holds the job has read them.
+/// </summary>
+/// <remarks>
+/// Senders number the signals, and the job's record has the last number. So the worker can tell whether it has seen
+/// them all. A signal is deleted in the transaction that records the end of its wait, so it is neither lost nor
+/// delivered twice (rule J11).
+/// </remarks>
 internal sealed class Mailbox(HeldJob held)
 {
     private readonly JobKeys.Family keys = held.Keys.SignalsOf(held.Record);
     private readonly List<SignalRecord> unread = [];
     private readonly Lock gate = new();
 
-    /// <summary>How many signals the job had been sent when they were last read.</summary>
+    /// <summary>How many signals had been sent to the job when the mailbox was last refreshed.</summary>
     public long Seen { get; private set; }
 
-    /// <summary>Why a wait cannot take its next signal, or null if nothing is wrong. Another version may be able to read it.</summary>
+    /// <summary>
+    /// Why the last <see cref="FindFirst"/> could not read a signal for its wait, or null if nothing is wrong. Another
+    /// version of the application may be able to read that signal.
+    /// </summary>
     public string? Problem { get; private set; }
 
-    /// <summary>Holds while no signal has come since the last read. So a wait never times out beside its signal.</summary>
+    /// <summary>
+    /// A condition that holds only if no signal has arrived since the last refresh. The write of a timeout has it, so
+    /// that a wait never times out although its signal is there.
+    /// </summary>
     public Compare HasNothingNew => Conditions.Missing(JobKeys.SignalKey(keys, Seen + 1));
 
-    /// <summary>The first unread signal whose sender would have started the job, or null if there is none.</summary>
+    /// <summary>
+    /// The first unread signal that was sent with <c>SignalOrEnqueueAsync</c>, or null if there is none.
+    /// </summary>
     public SignalRecord? FirstStarting => unread.Find(static signal => signal.Starts);
 
     public int Count => unread.Count;
 
-    /// <summary>Names the kinds of the unread signals, so that a sender's wrong kind is noticed. It is null if there are none.</summary>
+    /// <summary>
+    /// Returns a sentence that names the kinds of the unread signals, or null if there are none. It helps to notice
+    /// that a sender uses the wrong kind.
+    /// </summary>
     public string? DescribeUnread()
     {
         lock (gate)
@@ -31,6 +49,7 @@ internal sealed class Mailbox(HeldJob held)
         }
     }
 
+    /// <summary>Reads the signals that were sent since the last refresh.</summary>
     public async ValueTask RefreshAsync()
     {
         long sent = held.SignalsSent;
@@ -51,14 +70,17 @@ internal sealed class Mailbox(HeldJob held)
         Seen = sent;
     }
 
-    /// <summary>The oldest signal that one of these waits can take, with that wait. It is null if there is none.</summary>
+    /// <summary>
+    /// Returns the oldest signal that one of these waits can take, together with that wait, or null if there is none. A
+    /// wait takes only a signal of its kind that was sent before its timeout.
+    /// </summary>
     public (StepCall Call, StepRecord Entry, SignalRecord Signal)? FindFirst(
         List<(StepCall Call, StepRecord Entry)> waits
     )
     {
         Problem = null;
 
-        // No signal overtakes an earlier one of its kind that cannot be read.
+        // A signal must not overtake an earlier one of its kind that cannot be read.
         HashSet<string> blocked = [];
         lock (gate)
         {
@@ -82,7 +104,9 @@ internal sealed class Mailbox(HeldJob held)
         return null;
     }
 
-    /// <summary>Records the end of a wait and deletes its signal, in one write. So each signal is used once.</summary>
+    /// <summary>
+    /// Records the end of a wait and deletes its signal in one transaction, so that each signal is delivered once.
+    /// </summary>
     public async Task TakeAsync(Journal journal, StepRecord ended, SignalRecord signal)
     {
         if (

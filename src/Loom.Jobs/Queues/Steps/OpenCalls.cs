@@ -1,8 +1,8 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// The calls of a workflow whose tasks have not ended, sorted by what they wait for. No method looks at all of them, so a
-/// job with thousands of children costs the same for each.
+/// The calls of a workflow whose tasks have not ended, indexed by what they wait for. Adding, removing or timing a call
+/// does not scan the others, so each child of a job costs about the same, even if there are thousands.
 /// </summary>
 internal sealed class OpenCalls
 {
@@ -14,19 +14,25 @@ internal sealed class OpenCalls
 
     public int Count => all.Count;
 
-    /// <summary>In the order in which they were made.</summary>
+    /// <summary>All open calls, in the order in which the workflow has made them.</summary>
     public IEnumerable<StepCall> All => all;
 
-    /// <summary>How many are steps or children. A job ends only after those, also if its workflow does not await them.</summary>
+    /// <summary>
+    /// How many open calls are steps or children. A job ends only after those have, even if its workflow does not await
+    /// them.
+    /// </summary>
     public int Unfinished { get; private set; }
 
-    /// <summary>How many are steps.</summary>
+    /// <summary>How many open calls are steps.</summary>
     public int Steps { get; private set; }
 
     /// <summary>The waits for signals, in the order in which they were made.</summary>
     public List<StepCall> SignalWaits { get; } = [];
 
-    /// <summary>Calls that are new, or whose entry has changed without an end. They may need work.</summary>
+    /// <summary>
+    /// The calls that <see cref="StepWork"/> must examine, because they are new, their time has come, or their entry
+    /// has changed without ending.
+    /// </summary>
     public Queue<StepCall> ToExamine { get; } = [];
 
     /// <summary>The first time at which a call needs work, or null if none waits for a time.</summary>
@@ -51,15 +57,23 @@ internal sealed class OpenCalls
     public void Add(StepCall call)
     {
         all.Add(call);
-        Steps += call.Kind == JobStepKind.Step ? 1 : 0;
-        Unfinished += call.Kind is JobStepKind.Step or JobStepKind.Child ? 1 : 0;
+        if (call.Kind == JobStepKind.Step)
+        {
+            Steps++;
+        }
+
+        if (call.Kind is JobStepKind.Step or JobStepKind.Child)
+        {
+            Unfinished++;
+        }
+
         if (call.Kind == JobStepKind.Signal)
         {
             SignalWaits.Add(call);
         }
     }
 
-    /// <summary>Returns false if it was not open.</summary>
+    /// <summary>Removes a call, and returns false if it was not open.</summary>
     public bool Remove(StepCall call)
     {
         if (!all.Remove(call))
@@ -67,8 +81,16 @@ internal sealed class OpenCalls
             return false;
         }
 
-        Unfinished -= call.Kind is JobStepKind.Step or JobStepKind.Child ? 1 : 0;
-        Steps -= call.Kind == JobStepKind.Step ? 1 : 0;
+        if (call.Kind == JobStepKind.Step)
+        {
+            Steps--;
+        }
+
+        if (call.Kind is JobStepKind.Step or JobStepKind.Child)
+        {
+            Unfinished--;
+        }
+
         SignalWaits.Remove(call);
         return true;
     }
@@ -93,7 +115,7 @@ internal sealed class OpenCalls
         }
     }
 
-    /// <summary>What the job waits for, for people.</summary>
+    /// <summary>Returns a text for people that says what the job waits for. It names up to three calls.</summary>
     public string Describe()
     {
         const int Named = 3;
@@ -101,8 +123,11 @@ internal sealed class OpenCalls
             ", ",
             all.Where(call => call.Receiver != Receiver.None).Take(Named).Select(call => call.Subject)
         );
-        return all.Count > Named ? $"{first} and {all.Count - Named} more"
-            : first is "" ? "its children"
-            : first;
+        if (all.Count > Named)
+        {
+            return $"{first} and {all.Count - Named} more";
+        }
+
+        return first is "" ? "its children" : first;
     }
 }

@@ -3,20 +3,47 @@ using System.Diagnostics;
 namespace Loom.Jobs;
 
 /// <summary>
-/// One execution of a workflow's function, from its first line. It gives the function the ends of the journal, one at a
-/// time and in their order. So each replay makes the same calls, and a race has the same winner (J12). It reads and writes
-/// nothing: <see cref="WorkflowRun"/> does the work for the calls that have no end yet.
+/// One execution of a workflow's method from its first line, which is fed with the results in the job's journal.
 /// </summary>
-/// <remarks>Only the run's loop uses it, and the workflow's code while that loop waits in <see cref="AdvanceAsync"/>.</remarks>
+/// <remarks>
+/// <para>.NET cannot save a running method. To continue a job after a wait or a crash, we run its method again, and
+/// must bring it to exactly the point at which the earlier run was. That includes the winner of each
+/// <c>Task.WhenAny</c>.</para>
+/// <para>The method's only inputs are the tasks that its calls on <c>job</c> return. So each call becomes a
+/// <see cref="StepCall"/> whose task stays incomplete, and this class completes those tasks from the journal. We say
+/// that it <i>delivers</i> a result, a failure or the cancel. The first run works in the same way: a result is written
+/// first, and then delivered. The invariants are (rule J12):</para>
+/// <list type="bullet">
+/// <item>Results are delivered one at a time, in the <see cref="StepOrder"/> of their entries. After each, the workflow
+/// runs until it can do nothing more. So each replay makes the same calls.</item>
+/// <item>No result is delivered while an earlier one is still being written.</item>
+/// <item>Only this class completes the tasks of calls. If the job leaves its worker, they never complete, so no
+/// <c>catch</c> or <c>finally</c> of the workflow runs.</item>
+/// <item>After a <see cref="Fault"/>, such as an await of something that is not a call, nothing more is delivered. The
+/// job is then parked, and nothing is undone.</item>
+/// </list>
+/// <para>This class reads and writes nothing. <see cref="WorkflowRun"/> does the work for the calls that have no result
+/// yet. Only that run's loop uses this object, and the workflow's code does while the loop waits in
+/// <see cref="AdvanceAsync"/>.</para>
+/// </remarks>
 internal sealed class Replay
 {
-    /// <summary>The journal of a job is read whole by each worker that has not run it yet.</summary>
+    /// <summary>
+    /// The maximum number of calls of one job. It is limited because each worker that has not run the job yet must read
+    /// its whole journal.
+    /// </summary>
     public const int MaxCalls = 50_000;
 
-    /// <summary>The results of a journal are in the memory of its worker, and one job must not fill the store.</summary>
+    /// <summary>
+    /// The maximum size of the results in one journal. They are all in the worker's memory, and one job must not fill
+    /// the store.
+    /// </summary>
     public const int MaxMebibytes = 256;
 
-    /// <summary>The code between two calls takes microseconds. This leaves room for a machine that is overloaded.</summary>
+    /// <summary>
+    /// How often we check whether the workflow blocks its thread. It does if one delivery has taken more than half of
+    /// this time. The code between two calls takes microseconds, so this leaves room for an overloaded machine.
+    /// </summary>
     private static readonly TimeSpan BlockedAfter = TimeSpan.FromSeconds(10);
 
     private readonly Func<WorkflowContext, Task> workflow;
@@ -24,10 +51,11 @@ internal sealed class Replay
     private readonly Dictionary<string, StepCall> byName = [];
     private readonly HashSet<string> dropped = [];
 
-    // The keys of the entries that no call has asked for yet.
+    // The keys of the recorded calls that this replay has not made yet.
     private readonly HashSet<string> unasked = [];
 
-    // Children that end in one entry have one order. Their names decide.
+    // The entries that wait to be delivered. Children that end in the same revision have the same position, so their
+    // names decide.
     private readonly PriorityQueue<StepRecord, StepRecord> ended = new(
         Comparer<StepRecord>.Create(
             static (one, other) =>
@@ -41,7 +69,8 @@ internal sealed class Replay
     private int callsPastCancel;
     private string cancelReason = "";
 
-    // When the workflow was last given an end. It is 0 while the thread pool has not begun that.
+    // The Stopwatch timestamp at which the workflow was started or got its last result. It is 0 until the thread pool
+    // has started that work, so that a busy pool does not look like a blocked workflow.
     private long turnBegan;
     private Task? running;
     private volatile StepCall? lastCall;
@@ -59,7 +88,10 @@ internal sealed class Replay
 
     public int Version { get; }
 
-    /// <summary>The present claim. A replay that its worker has kept goes on under later ones.</summary>
+    /// <summary>
+    /// The job under its current claim. A replay from <see cref="ReplayCache"/> continues under a later claim, so this
+    /// can change.
+    /// </summary>
     public JobContext Job { get; set; }
 
     public StepEntries Entries { get; }
@@ -70,43 +102,66 @@ internal sealed class Replay
 
     public StepFailures Failures { get; } = new();
 
-    /// <summary>The keys of failures that a retry has taken back. Their calls count as open.</summary>
+    /// <summary>
+    /// The keys of the failures and the cancel that a retry of the job has taken back. They are not delivered, so their
+    /// calls count as open and run again.
+    /// </summary>
     public HashSet<string> TakenBack { get; init; } = [];
 
-    /// <summary>The last end that the workflow has got.</summary>
+    /// <summary>The position of the last result or failure that was delivered to the workflow.</summary>
     public StepOrder Delivered { get; private set; }
 
-    /// <summary>The time of that end, or that of the first run.</summary>
+    /// <summary>
+    /// The value of <c>job.UtcNow</c>: the latest time at which a delivered call has ended, or else the start of the
+    /// first run.
+    /// </summary>
     public DateTimeOffset Now { get; private set; }
 
-    /// <summary>The place at which the workflow has got the cancel of its job, or null if it has not.</summary>
+    /// <summary>
+    /// The position at which the cancel of the job was delivered to the workflow, or null if it was not.
+    /// </summary>
     public StepOrder? CancelledAt { get; private set; }
 
-    /// <summary>Why this replay cannot go on: a mistake of the workflow, or a result that this version cannot read.</summary>
+    /// <summary>
+    /// Why this replay cannot continue, or null if it can. The reason is a bug in the workflow, or a result that this
+    /// version cannot read.
+    /// </summary>
     public Exception? Fault => fault;
 
-    /// <summary>What the function has thrown, or null if it has not.</summary>
+    /// <summary>The exception with which the workflow's method has ended, or null if it has thrown none.</summary>
     public Exception? Thrown { get; private set; }
 
-    /// <summary>Whether the function has ended, or has asked to continue as new.</summary>
+    /// <summary>Whether the workflow's method has returned or thrown, or has asked to continue as new.</summary>
     public bool IsFinished => running is { IsCompleted: true } || Thrown is not null || Context.Successor is not null;
 
-    /// <summary>Whether the job has waited for a call that this version has dropped.</summary>
+    /// <summary>
+    /// Whether the job was waiting at this point for a call that this version has dropped with <c>DropStep</c>.
+    /// </summary>
     public bool HasDroppedOpenCall =>
         unasked.Any(key => Entries.Find(key) is { HasEnded: false } entry && IsDroppedHere(entry));
 
     /// <summary>
-    /// The cancel, if the calling branch of the workflow has not met it, as one that has waited for a semaphore. Its call must
-    /// then throw it, and not run. It is null otherwise.
+    /// The exception that a new call must throw in place of running, or null if the call may run. It is set if the job
+    /// is cancelled and the calling branch of the workflow has not received the cancel, for example because it was
+    /// waiting for a semaphore.
     /// </summary>
     public JobCanceledException? UnseenCancel =>
         CancelledAt is not null && !scheduler.HasCallerSeenCancel ? new JobCanceledException(cancelReason) : null;
 
-    /// <summary>Whether an earlier run has come past this point.</summary>
+    /// <summary>
+    /// Whether an earlier run has made a call at this point or later, so that the workflow's code is running a second
+    /// time.
+    /// </summary>
     public bool IsReplaying => Entries.LastAfter?.CompareTo(Delivered) >= 0;
 
-    /// <summary>Starts the function if need be, and gives it all ends before a place. Returns when it can do nothing more.</summary>
-    /// <param name="limit">The first end that is still being written, or null if there is none.</param>
+    /// <summary>
+    /// Starts the workflow if it has not started, and delivers all results that are ready. Returns when the workflow
+    /// can do nothing more, or blocks its thread.
+    /// </summary>
+    /// <param name="limit">
+    /// The position of the first result that is still being written, or null if there is none. Only results before it
+    /// are delivered.
+    /// </param>
     public async ValueTask AdvanceAsync(StepOrder? limit)
     {
         if (fault is not null)
@@ -120,7 +175,7 @@ internal sealed class Replay
             return;
         }
 
-        // On another thread, because the workflow may block.
+        // The workflow runs on another thread, so that we notice if it blocks.
         turnBegan = 0;
         Task advancing = Task.Run(() => Advance(limit));
         while (!advancing.IsCompleted)
@@ -135,7 +190,10 @@ internal sealed class Replay
         }
     }
 
-    /// <summary>An entry that the function should have asked for by now, or null if it follows its journal.</summary>
+    /// <summary>
+    /// Returns the first recorded call that this replay has neither made nor dropped, or null if the workflow follows
+    /// its journal.
+    /// </summary>
     public StepRecord? FirstMissed() =>
         unasked
             .Select(key => Entries.Find(key)!)
@@ -145,11 +203,17 @@ internal sealed class Replay
     public StepCall? Find(StepRecord entry) =>
         byName.GetValueOrDefault(entry.Name) is { } call && call.Kind == entry.Kind ? call : null;
 
-    /// <summary>Whether the workflow gets this entry's result or failure.</summary>
+    /// <summary>
+    /// Returns whether an entry has a result or a failure to deliver. A failure that a retry has taken back does not
+    /// count.
+    /// </summary>
     public bool IsEnd(StepRecord entry) =>
         entry.HasEnded && !(TakenBack.Contains(entry.Key) && entry.Round < Job.Held.Record.Revival);
 
-    /// <summary>Returns false, and stops the replay, if the caller is not the workflow's code on its own thread.</summary>
+    /// <summary>
+    /// Returns whether the workflow may make a call now. If the caller is not the workflow's code on its scheduler, it
+    /// stops the replay. If the caller is inside a step, it throws.
+    /// </summary>
     public bool AcceptsCall()
     {
         StepAttempt.RequireOutside(Job);
@@ -161,6 +225,10 @@ internal sealed class Replay
         return fault is null;
     }
 
+    /// <summary>
+    /// Registers a call that the workflow has made. If the replay has stopped or refuses the call, the call's task
+    /// never completes.
+    /// </summary>
     public void Add(StepCall call)
     {
         if (!AcceptsCall())
@@ -190,13 +258,22 @@ internal sealed class Replay
         Examine(call);
     }
 
-    /// <summary>The journal may have a call with this name that the workflow no longer makes.</summary>
+    /// <summary>
+    /// Notes that this version no longer makes the call with this name, so that its entry in the journal is not an
+    /// error.
+    /// </summary>
     public void Drop(string name) => dropped.Add(name);
 
-    /// <summary>The version of the run that first came past this point.</summary>
+    /// <summary>
+    /// Returns the version of the workflow that first came past the current point. That is this version, unless an
+    /// earlier run has made further calls.
+    /// </summary>
     public int VersionHere() => IsReplaying ? Entries.VersionAfter(Delivered) : Version;
 
-    /// <summary>Sorts a call by its entry: it has ended, or it may need work.</summary>
+    /// <summary>
+    /// Queues a call for delivery if its entry has ended. Otherwise it queues the call for <see cref="StepWork"/>,
+    /// because it may need work.
+    /// </summary>
     public void Examine(StepCall call)
     {
         if (call.HasEnded)
@@ -215,7 +292,9 @@ internal sealed class Replay
         }
     }
 
-    /// <summary>The workflow gets no further end. The first reason stands.</summary>
+    /// <summary>
+    /// Stops the replay, so that nothing more is delivered. If it is already stopped, the first reason stays.
+    /// </summary>
     public void Stop(Exception reason)
     {
         Interlocked.CompareExchange(ref fault, reason, null);
@@ -231,15 +310,17 @@ internal sealed class Replay
             return WorkflowFaults.NameUsedTwice(call.Name);
         }
 
-        // A job that is stopped may still clean up.
+        // A job that is cancelled may exceed the size limit, so that it can still clean up.
         bool isTooLarge =
             Entries.Bytes > (long)MaxMebibytes << 20 && CancelledAt is null && Entries.Find(call.Key) is null;
         return byName.Count == MaxCalls || isTooLarge ? WorkflowFaults.TooManyCalls(MaxCalls, MaxMebibytes) : null;
     }
 
+    /// <summary>Fails a new call with the cancel, without running or recording it.</summary>
     private void EndPastCancel(StepCall call, JobCanceledException cancel)
     {
-        // A loop that awaits none of its calls directly never meets the cancel.
+        // A loop that awaits none of its calls directly never receives the cancel. So we end the workflow after too
+        // many such calls.
         if (++callsPastCancel <= MaxCalls)
         {
             call.End(null, cancel);
@@ -294,13 +375,13 @@ internal sealed class Replay
                 NoteAwaitedSignals();
             }
 
-            // If no open call is awaited, only something else can continue the function.
+            // If the workflow has not ended and awaits none of its open calls, it must be awaiting something else.
             if (!IsFinished && !Open.All.Any(static call => TaskWaiters.IsAwaited(call.Task)))
             {
                 Stop(WorkflowFaults.ForeignAwait());
             }
         }
-        // A result that cannot be read, or the exception of an async void method of the workflow.
+        // A result cannot be read, or an async void method of the workflow has thrown.
         catch (Exception exception)
         {
             Stop(JobValues.IsForOtherVersion(exception) ? exception : WorkflowFaults.Threw(exception));
@@ -311,17 +392,20 @@ internal sealed class Replay
     {
         try
         {
-            // It must go on in the scheduler, and not on the thread pool.
+            // This method must continue in the workflow's scheduler, and not on the thread pool.
             await workflow(Context).ConfigureAwait(true);
         }
-        // The run decides what it means.
+        // WorkflowRun decides what the exception means for the job.
         catch (Exception exception)
         {
             Thrown = exception;
         }
     }
 
-    /// <summary>A workflow that blocks on one of its calls would hold a thread of the pool for ever. So its last call fails.</summary>
+    /// <summary>
+    /// Stops a replay whose workflow blocks, and fails its last call. A workflow that blocks on that call would
+    /// otherwise hold a thread of the pool for ever.
+    /// </summary>
     private void Unblock()
     {
         WorkflowFaultException blocked = WorkflowFaults.Blocked(BlockedAfter / 2);
@@ -330,6 +414,10 @@ internal sealed class Replay
         _ = Task.Run(() => last?.End(null, blocked));
     }
 
+    /// <summary>
+    /// Notes for each open wait whether any code would receive its signal now. A wait that has lost a race must not
+    /// take one (rule J11).
+    /// </summary>
     private void NoteAwaitedSignals()
     {
         foreach (StepCall call in Open.SignalWaits)
@@ -338,10 +426,21 @@ internal sealed class Replay
         }
     }
 
+    /// <summary>
+    /// Completes the task of one call from its entry, and runs the workflow until it can do nothing more.
+    /// </summary>
     private void Deliver(StepRecord entry)
     {
-        Delivered = Delivered.CompareTo(entry.Order) < 0 ? entry.Order : Delivered;
-        Now = entry.EndedAt > Now ? entry.EndedAt.Value : Now;
+        if (Delivered.CompareTo(entry.Order) < 0)
+        {
+            Delivered = entry.Order;
+        }
+
+        if (entry.EndedAt is { } endedAt && endedAt > Now)
+        {
+            Now = endedAt;
+        }
+
         if (entry.Kind == JobStepKind.Cancel)
         {
             DeliverCancel(entry);
@@ -352,7 +451,8 @@ internal sealed class Replay
         object? value = entry.State == JobState.Done ? call.Read(entry.Result) : null;
         if (!Open.Remove(call))
         {
-            // The cancel has ended its task. It has run again since, to give its undo a result.
+            // The cancel has already ended this call's task. The step has run again since, only to get a result for its
+            // undo.
             return;
         }
 
@@ -362,7 +462,8 @@ internal sealed class Replay
         Failures.BeginTurn(call);
         scheduler.Resume(() => call.End(value, failure));
 
-        // A failure also wins Task.WhenAny. The workflow must not take it for a success.
+        // A failed task also wins Task.WhenAny, which does not throw. The workflow must not continue as after a
+        // success.
         bool hasGoneOn = before != (byName.Count, IsFinished) && Thrown is null;
         if (hasGoneOn && Failures.FailedWinner is { Exception.InnerException: { } unseen })
         {
@@ -370,6 +471,10 @@ internal sealed class Replay
         }
     }
 
+    /// <summary>
+    /// Fails all open calls with <see cref="JobCanceledException"/>, so that the workflow's <c>catch</c> and
+    /// <c>finally</c> blocks run.
+    /// </summary>
     private void DeliverCancel(StepRecord cancel)
     {
         if (CancelledAt is not null)
@@ -390,7 +495,8 @@ internal sealed class Replay
             TaskWaiters.AddRaces(call.Task, seen, races);
         }
 
-        // The races come first. A cancelled call would win them, and the workflow would go on as after a success.
+        // Fail each Task.WhenAny first. Otherwise a cancelled call would win it, and the workflow would continue as
+        // after a success.
         foreach (Task race in races)
         {
             scheduler.Resume(() => TaskWaiters.TryFail(race, new JobCanceledException(cancelReason)));
@@ -401,7 +507,8 @@ internal sealed class Replay
             scheduler.Resume(() => call.End(null, new JobCanceledException(cancelReason)));
         }
 
-        // The workflow may wait for a helper in a way that passes no exception on.
+        // The workflow may wait for a helper method in a way that passes no exception on. It then counts as if it had
+        // thrown the cancel.
         if (!reachesWorkflow && !IsFinished)
         {
             Thrown = new JobCanceledException(cancelReason);

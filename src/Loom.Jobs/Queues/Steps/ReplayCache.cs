@@ -1,16 +1,22 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// The replays of long workflows that have left this worker to wait. Without it, a job with 500 children that end one by
-/// one would replay its whole journal 500 times. A kept replay reads only the new entries, also those of other workers.
+/// Keeps the replays of long workflows while their jobs are suspended, so that this worker can continue them without
+/// starting from the top. It is thread-safe.
 /// </summary>
-/// <remarks>Safe from any thread.</remarks>
+/// <remarks>
+/// Without it, a job whose 500 children end one by one would replay its whole journal 500 times. A cached replay reads
+/// only the new entries, including those that other workers have written meanwhile.
+/// </remarks>
 internal sealed class ReplayCache
 {
-    /// <summary>A shorter journal is replayed in each run. That is cheap, and lets each test meet the code that cannot be replayed.</summary>
+    /// <summary>
+    /// A workflow with fewer entries is not cached, and is replayed in each run. That is cheap, and lets ordinary tests
+    /// find code that goes wrong in a replay.
+    /// </summary>
     private const int MinEntries = 32;
 
-    /// <summary>Beyond this, the replays that were used longest ago are dropped.</summary>
+    /// <summary>When the cached replays take more memory than this, the least recently used ones are dropped.</summary>
     private const long MaxBytes = 64 << 20;
 
     private const int BytesForEachEntry = 2048;
@@ -19,7 +25,7 @@ internal sealed class ReplayCache
     private readonly OrderedDictionary<(string Id, long Nonce, int Restarts, int Round), Replay> kept = [];
     private long bytes;
 
-    /// <summary>Returns the replay of a job and forgets it, or null if there is none.</summary>
+    /// <summary>Removes the replay of a job from the cache and returns it, or returns null if there is none.</summary>
     public Replay? Take(HeldJob job)
     {
         lock (gate)
@@ -42,7 +48,7 @@ internal sealed class ReplayCache
                 bytes += SizeOf(replay);
             }
 
-            // The newest one stays in any case: it was in memory while it ran.
+            // The newest replay stays whatever its size, because it was already in memory while it ran.
             while (bytes > MaxBytes && kept.Count > 1)
             {
                 bytes -= SizeOf(kept.GetAt(0).Value);

@@ -2,10 +2,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;
 
-/// <summary>Leaves out the lines of a workflow that an earlier run has logged. Those of a step are all logged.</summary>
+/// <summary>
+/// The logger behind <c>job.Logger</c>. It drops the lines of a workflow that an earlier run has already logged. Lines
+/// from inside a step are always logged.
+/// </summary>
 internal sealed class ReplayLogger(Replay replay, ILogger inner) : ILogger
 {
-    /// <summary>The workflow has run to its end before, and is replayed for its undos.</summary>
+    /// <summary>Whether the workflow has already run to its end, and is replayed only for its undos.</summary>
     private bool HasEndedBefore =>
         replay.Entries.HasBegunUndo || (replay.Job.Held.Record.EndsAs == JobState.Dead && replay.CancelledAt is null);
 

@@ -4,11 +4,20 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Loom.Jobs;
 
-/// <summary>One run of the function of a step or an undo, with its own time limit, scope of services and progress.</summary>
-/// <param name="job">The claim.</param>
-/// <param name="journal">Takes the entry that shows the attempt, and its progress.</param>
-/// <param name="begun">The step's entry while the attempt runs.</param>
-/// <param name="isUndo">Whether the function is the undo.</param>
+/// <summary>
+/// One run of the function of a step or an undo, with its own time limit, scope of services and progress.
+/// </summary>
+/// <remarks>
+/// The function uses the same <c>job</c> object as the workflow, and several steps may run at once. So the attempt
+/// flows with the function in an <c>AsyncLocal</c>, which tells members such as <c>job.IdempotencyKey</c> from which
+/// step they are called.
+/// </remarks>
+/// <param name="job">The job under its current claim.</param>
+/// <param name="journal">
+/// The journal, which gets the attempt's progress, and an entry that shows a slow attempt.
+/// </param>
+/// <param name="begun">The step's entry as it is while the attempt runs.</param>
+/// <param name="isUndo">Whether the function is the step's undo.</param>
 [SuppressMessage(
     "Design",
     "CA1001",
@@ -16,7 +25,10 @@ namespace Loom.Jobs;
 )]
 internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord begun, bool isUndo)
 {
-    /// <summary>An attempt that runs longer gets an entry for the timeline. A shorter one without an undo stays one write.</summary>
+    /// <summary>
+    /// An attempt that runs longer than this gets an entry, so that the timeline shows it. A faster step without an
+    /// undo costs only one write, at its end.
+    /// </summary>
     private static readonly TimeSpan ShownAfter = TimeSpan.FromMilliseconds(250);
 
     private static readonly AsyncLocal<StepAttempt?> Current = new();
@@ -32,16 +44,18 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
 
     public required TimeSpan? Timeout { get; init; }
 
-    /// <summary>The step's entry, with the last progress.</summary>
+    /// <summary>The step's entry as it is while the attempt runs, with the last saved progress.</summary>
     public StepRecord Begun => begun;
 
-    /// <summary>Whether it has saved a progress that differs from the one that it began with.</summary>
+    /// <summary>Whether the attempt has saved a progress that differs from the one before.</summary>
     public bool HasProgressed { get; private set; }
 
-    /// <summary>Whether its function has ignored its token, and may still run.</summary>
+    /// <summary>Whether the function has ignored its cancelled token, and may still be running.</summary>
     public bool WasAbandoned { get; private set; }
 
-    /// <summary>The writes that the function has added to the record of its end.</summary>
+    /// <summary>
+    /// The writes that the function has added with <c>CommitWithStep</c>, or null if it has added none.
+    /// </summary>
     public Func<LoomTransaction, Task>? Commit { get; private set; }
 
     public IServiceProvider Services
@@ -62,14 +76,19 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
 
     public HeldJob Held => job.Held;
 
-    /// <summary>The attempt whose function is the caller, or null if the caller is in no step of this job.</summary>
+    /// <summary>
+    /// Returns the attempt inside which the calling code runs, or null if it runs in no step of this job.
+    /// </summary>
     public static StepAttempt? Of(JobContext job) => Of(job.Held.Keys.Queue, job.Id);
 
     /// <inheritdoc cref="Of(JobContext)"/>
     public static StepAttempt? Of(string queue, string id) =>
         Current.Value is { } attempt && attempt.Held.Id == id && attempt.Held.Keys.Queue == queue ? attempt : null;
 
-    /// <summary>Until the calling async method returns, its code is in no step. A worker may have been started inside one.</summary>
+    /// <summary>
+    /// Makes the calling async method count as outside of any step, until it returns. That is needed because the worker
+    /// itself may have been started inside a step.
+    /// </summary>
     public static void Leave() => Current.Value = null;
 
     public static void RequireOutside(JobContext job)
@@ -82,6 +101,7 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
         }
     }
 
+    /// <summary>Adds writes to the transaction that will record the end of this attempt.</summary>
     public void Add(Func<LoomTransaction, Task> build)
     {
         lock (gate)
@@ -89,7 +109,7 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
             Func<LoomTransaction, Task>? earlier = Commit;
             Commit = async transaction =>
             {
-                // It belongs to the step, and so has the step's idempotency key.
+                // This code belongs to the step, so it must see the step's idempotency key.
                 Current.Value = this;
                 await (earlier?.Invoke(transaction) ?? Task.CompletedTask).ConfigureAwait(false);
                 await build(transaction).ConfigureAwait(false);
@@ -121,10 +141,12 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
         }
     }
 
-    /// <summary>Runs the function. Afterwards it can save no more progress.</summary>
-    /// <param name="function">The user's code.</param>
-    /// <param name="context">The ambient values of the call.</param>
-    /// <param name="stop">Cancels the function's token, as its time limit does.</param>
+    /// <summary>
+    /// Runs the function with its time limit. Once this has returned, the attempt can save no more progress.
+    /// </summary>
+    /// <param name="function">The application's code.</param>
+    /// <param name="context">The execution context in which the workflow has called the step.</param>
+    /// <param name="stop">Cancels the function's token, as the time limit does.</param>
     public async Task<T> RunAsync<T>(
         Func<CancellationToken, Task<T>> function,
         ExecutionContext? context,
@@ -135,7 +157,7 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(stop, over.Token);
         CancellationToken token = ending.Token;
 
-        // On another thread, because the function may block.
+        // The function runs on another thread, because it may block.
         Task<T> running = Task.Run(() => CallAsync(function, context, token), CancellationToken.None);
         try
         {
@@ -155,17 +177,24 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
         }
     }
 
-    /// <summary>Ends its scope of services. The writes that it has added may need them, so this comes after its record.</summary>
+    /// <summary>
+    /// Disposes of the attempt's scope of services. Call it after the step is recorded, because the writes in
+    /// <see cref="Commit"/> may need those services.
+    /// </summary>
     public ValueTask DisposeScopeAsync() => scope?.DisposeAsync() ?? default;
 
-    /// <summary>A method of its own, so that the attempt is current only in the user's code.</summary>
+    /// <summary>
+    /// Calls the function with this attempt as the current one. It is a separate async method, so that only the
+    /// application's code sees that value.
+    /// </summary>
     private async Task<T> CallAsync<T>(
         Func<CancellationToken, Task<T>> function,
         ExecutionContext? context,
         CancellationToken token
     )
     {
-        // A replay that was kept has made the call under an earlier claim, whose span has ended.
+        // A cached replay may have made the call under an earlier claim, whose span has ended. The step then uses the
+        // span of the current claim.
         Activity? claim = Activity.Current;
         if (context is not null)
         {
@@ -183,18 +212,22 @@ internal sealed class StepAttempt(JobContext job, Journal journal, StepRecord be
             .WaitAsync(ShownAfter, Held.Store.Time, token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // Only once: a write counts as progress, and this step may be what kills its workers (J4).
+        // Write this entry only once, and not in each attempt. A write counts as progress, and would hide that this
+        // step kills its workers (rule J4).
         if (!running.IsCompleted && !journal.Shows(begun))
         {
             await writing.WaitAsync(CancellationToken.None).ConfigureAwait(false);
 
-            // The write of the attempt's end meets the same fault, and acts on it.
+            // We can ignore an error here, because the write of the attempt's end meets the same error, and handles it.
             await journal.WriteStepAsync(begun, null).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             writing.Release();
         }
     }
 
-    /// <summary>A function that ignores its token must not hold its job for ever. The job goes on without it.</summary>
+    /// <summary>
+    /// Waits for the function to end. If it is still running a drain timeout after its token was cancelled, this throws
+    /// and leaves it behind, so that it cannot hold its job for ever.
+    /// </summary>
     private async Task AwaitOrAbandonAsync(Task running, CancellationToken token)
     {
         await running.WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -1,9 +1,13 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// One step, wait or child that a workflow has asked for. Only <see cref="Replay"/> ends its task. If the job leaves its
-/// worker before, the task never ends, so no <c>catch</c> and no <c>finally</c> of the workflow runs (J12).
+/// One step, wait or child that a workflow has called. It is the counterpart in memory of a <see cref="StepRecord"/>,
+/// and has what cannot be stored: the functions to run, and the task that the workflow awaits.
 /// </summary>
+/// <remarks>
+/// Only <see cref="Replay"/> completes that task. If the job leaves its worker first, the task never completes, so no
+/// <c>catch</c> and no <c>finally</c> of the workflow runs (rule J12).
+/// </remarks>
 internal sealed class StepCall(JobStepKind kind, string name)
 {
     public JobStepKind Kind => kind;
@@ -14,18 +18,20 @@ internal sealed class StepCall(JobStepKind kind, string name)
 
     public string Subject => StepRecord.SubjectOf(kind, name);
 
-    /// <summary>With this, a step runs in the log scopes of its caller.</summary>
+    /// <summary>
+    /// The execution context of the call. The step runs in it, so that it has the log scopes of its caller.
+    /// </summary>
     public ExecutionContext? Context { get; } = ExecutionContext.Capture();
 
     public StepOptions Options { get; init; } = new();
 
-    /// <summary>The length of a sleep, or the time limit of a wait for a signal.</summary>
+    /// <summary>The length of a delay, or the timeout of a wait for a signal.</summary>
     public TimeSpan Delay { get; init; }
 
-    /// <summary>The kind of signal that it waits for.</summary>
+    /// <summary>The kind of signal that the call waits for, or null if it is not such a wait.</summary>
     public string? SignalKind { get; init; }
 
-    /// <summary>Runs the step, and returns a function that gives its result as bytes.</summary>
+    /// <summary>Runs the step's function, and returns a function that serializes its result.</summary>
     public Func<CancellationToken, Task<Func<byte[]>>>? Run { get; init; }
 
     public Func<object?, CancellationToken, Task>? Undo { get; init; }
@@ -35,16 +41,19 @@ internal sealed class StepCall(JobStepKind kind, string name)
 
     public (string Queue, NewJob Job) Child { get; init; }
 
-    /// <summary>Gives the value of a stored result.</summary>
+    /// <summary>Deserializes a stored result to the type that the workflow expects.</summary>
     public Func<ReadOnlyMemory<byte>, object?> Read { get; set; } = null!;
 
-    /// <summary>What the workflow awaits.</summary>
+    /// <summary>The task that the call has returned to the workflow.</summary>
     public Task Task { get; set; } = null!;
 
-    /// <summary>Ends its task, with a value or a failure. A null value gives the default.</summary>
+    /// <summary>
+    /// Completes <see cref="Task"/> with a value, or with an exception if that is not null. A null value stands for the
+    /// default of the result's type.
+    /// </summary>
     public Action<object?, Exception?> End { get; set; } = null!;
 
-    /// <summary>Its position among all calls of the workflow.</summary>
+    /// <summary>The position of this call among all calls of the workflow, from 1.</summary>
     public int Number { get; set; }
 
     /// <inheritdoc cref="StepRecord.After"/>
@@ -53,22 +62,26 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// <inheritdoc cref="StepRecord.WorkflowTime"/>
     public DateTimeOffset WorkflowTime { get; set; }
 
-    /// <summary>Whether its end is known, and waits to be delivered or has been.</summary>
+    /// <summary>Whether the call's result or failure is known, and has been delivered or waits to be.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>Whether its step runs, or its entry is being written.</summary>
+    /// <summary>Whether the call's step is running or queued to run, or its entry is being written.</summary>
     public bool IsBusy { get; set; }
 
-    /// <summary>When it must be looked at again.</summary>
+    /// <summary>When <see cref="StepWork"/> must examine the call again, or null if it waits for no time.</summary>
     public DateTimeOffset? DueAt { get; set; }
 
-    /// <summary>The place of an end that is being written for it.</summary>
+    /// <summary>
+    /// The position that is reserved for the call's result while that is being written, or else null.
+    /// </summary>
     public StepOrder? Writing { get; set; }
 
-    /// <summary>Whether the workflow has awaited its task at some time.</summary>
+    /// <summary>Whether any code had awaited the call's task before its result was delivered.</summary>
     public bool WasAwaited { get; set; }
 
-    /// <summary>For a wait for a signal: who would get that. With no receiver it takes none, until it is awaited.</summary>
+    /// <summary>
+    /// For a wait for a signal, which code would receive the signal. While that is none, the wait takes no signal.
+    /// </summary>
     public Receiver Receiver { get; set; } = Receiver.Workflow;
 
     public StepRecord NewEntry(int version, DateTimeOffset startedAt) =>

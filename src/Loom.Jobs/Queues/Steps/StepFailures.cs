@@ -1,42 +1,55 @@
 namespace Loom.Jobs;
 
-/// <summary>
-/// The failures that a workflow was given, and what it has done with them. A task keeps its exception until some code
-/// awaits it. So a workflow can go on as if a step had succeeded, and this class notices that.
-/// </summary>
+/// <summary>Tracks the failures that were delivered to a workflow, and whether the workflow has seen them.</summary>
+/// <remarks>
+/// <para>A failed task keeps its exception until some code awaits it, and <c>Task.WhenAny</c> returns a failed task
+/// without throwing. So a workflow can continue as if a step had succeeded, and for example ship an order that was
+/// never approved. This class notices that (rule J12).</para>
+/// <para>A <i>turn</i> is the delivery of one result, together with all code of the workflow that runs because of
+/// it.</para>
+/// </remarks>
 internal sealed class StepFailures
 {
-    private readonly List<Given> all = [];
+    private readonly List<DeliveredFailure> all = [];
 
-    // The async methods that have failed. One that was awaited before has lost a race, or has passed its exception on.
+    // The async methods of the workflow that have failed. One that was awaited before has either lost a race, or passed
+    // its exception on.
     private readonly List<(Task Task, bool WasAwaited)> methods = [];
 
     private readonly List<(Exception Exception, bool WasAwaited)> unobserved = [];
 
-    // The tasks that may wake the workflow in this turn without throwing, as the winner of Task.WhenAny does.
+    // The tasks whose end may resume the workflow in this turn without an exception, as the winner of Task.WhenAny
+    // does.
     private readonly List<Task> racers = [];
 
-    /// <summary>A task that has failed in this turn and woken the workflow, which has thrown nothing since. It is null if there is none.</summary>
+    /// <summary>
+    /// A task that has failed in this turn and resumed the workflow, while the workflow has thrown nothing since. It is
+    /// null if there is none.
+    /// </summary>
     public Task? FailedWinner => racers.Find(HasFailed);
 
-    /// <summary>The failure that stands behind an exception, also if the workflow has wrapped it. It is null for any other exception.</summary>
+    /// <summary>
+    /// Returns the <see cref="JobFailedException"/> that an exception is, or that the workflow has wrapped in it. It
+    /// returns null if there is none.
+    /// </summary>
     public static JobFailedException? FailureIn(Exception? exception) =>
         exception is null ? null : exception as JobFailedException ?? FailureIn(exception.InnerException);
 
     public static bool IsCancel(Exception? exception) =>
         exception is not null && (exception is JobCanceledException || IsCancel(exception.InnerException));
 
+    /// <summary>Creates the exception that a failed call throws into the workflow, and remembers it.</summary>
     public StepFailedException Add(StepCall call, StepRecord entry)
     {
         StepFailedException failure = new(call.Name, $"The {entry.Subject} has failed: {entry.Error}")
         {
             Causes = entry.Causes,
         };
-        all.Add(new Given(call, entry, failure));
+        all.Add(new DeliveredFailure(call, entry, failure));
         return failure;
     }
 
-    /// <summary>Call it before a call gets its end.</summary>
+    /// <summary>Starts a new turn. Call it just before the task of <paramref name="call"/> is completed.</summary>
     public void BeginTurn(StepCall call)
     {
         racers.Clear();
@@ -48,11 +61,21 @@ internal sealed class StepFailures
 
     public void AddMethod(Task faulted, bool wasAwaited) => methods.Add((faulted, wasAwaited));
 
+    /// <summary>
+    /// Notes that the workflow's code has thrown an exception, which we take as a sign that it has awaited its failed
+    /// tasks.
+    /// </summary>
     public void NoteThrown() => racers.RemoveAll(HasFailed);
 
-    /// <summary>The entry whose failure has ended the workflow, or null if the workflow has failed for a reason of its own.</summary>
-    /// <param name="failure">What it has thrown.</param>
-    /// <param name="last">The last end that it has got. If that was a failure, the workflow has answered it with its own.</param>
+    /// <summary>
+    /// Returns the entry whose failure has ended the workflow, or null if the workflow has failed for a reason of its
+    /// own.
+    /// </summary>
+    /// <param name="failure">The exception that the workflow has thrown.</param>
+    /// <param name="last">
+    /// The position of the last delivery. If that was a failure, an exception of the workflow's own counts as its
+    /// reaction to that failure.
+    /// </param>
     public StepRecord? EntryOf(Exception failure, StepOrder last)
     {
         for (Exception? one = failure; one is not null; one = one.InnerException)
@@ -66,15 +89,18 @@ internal sealed class StepFailures
         return all is [.., var newest] && newest.Entry.Order == last ? newest.Entry : null;
     }
 
-    /// <summary>The last step or child whose failure the workflow had caught when it made a call, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the last step or child whose failure the workflow had caught when it made a call, or null if there is
+    /// none.
+    /// </summary>
     public StepRecord? CaughtBefore(StepRecord call) =>
         all.FindLast(one =>
             one is { WasThrown: true, Call.Kind: not JobStepKind.Signal } && one.Entry.Order.CompareTo(call.After) <= 0
         )?.Entry;
 
     /// <summary>
-    /// The first failure of a step, a child or a helper method that the workflow has never awaited. The loser of a race may
-    /// fail, but not by a bug.
+    /// Returns the first failure of a step, a child or a helper method that the workflow has never awaited, or null if
+    /// there is none. The failure of a loser of a race does not count, unless it is a bug.
     /// </summary>
     public Exception? FirstIgnored() =>
         all.Find(one =>
@@ -82,13 +108,19 @@ internal sealed class StepFailures
         )?.Failure
         ?? Unobserved().FirstOrDefault(one => !one.WasAwaited || FailureIn(one.Exception) is null).Exception;
 
-    /// <summary>The first failure of a step behind the cancel that has ended a helper method which nothing awaits.</summary>
+    /// <summary>
+    /// Returns the first exception that has ended a helper method which no code awaits, and that comes from a step
+    /// called after the cancel. It returns null if there is none.
+    /// </summary>
     public Exception? FirstOfCleanUp(StepOrder cancel) =>
         Unobserved()
             .Select(one => one.Exception)
             .FirstOrDefault(one => EntryOf(one, default)?.After.CompareTo(cancel) >= 0);
 
-    /// <summary>The failures behind a place that never reached the workflow's code, because <c>Task.WhenAll</c> threw another.</summary>
+    /// <summary>
+    /// Returns the entries of the failures after a position that were never thrown in the workflow's code, because
+    /// <c>Task.WhenAll</c> threw another one.
+    /// </summary>
     public IEnumerable<StepRecord> UnthrownAfter(StepOrder place) =>
         all.Where(one => !one.WasThrown && one.Entry.Order.CompareTo(place) > 0).Select(one => one.Entry);
 
@@ -96,7 +128,7 @@ internal sealed class StepFailures
 
     private List<(Exception Exception, bool WasAwaited)> Unobserved()
     {
-        // To read an exception observes it, so each is read once and kept.
+        // Reading a task's exception marks it as observed. So we read each only once, and keep it.
         unobserved.AddRange(
             methods
                 .Where(one => !TaskWaiters.WasObserved(one.Task))
@@ -106,9 +138,11 @@ internal sealed class StepFailures
         return unobserved;
     }
 
-    private sealed record Given(StepCall Call, StepRecord Entry, StepFailedException Failure)
+    private sealed record DeliveredFailure(StepCall Call, StepRecord Entry, StepFailedException Failure)
     {
-        /// <summary>Only a throw gives an exception a stack trace.</summary>
+        /// <summary>
+        /// Whether the failure was thrown in the workflow's code. Only a throw gives an exception a stack trace.
+        /// </summary>
         public bool WasThrown => Failure.StackTrace is not null;
     }
 }

@@ -1,20 +1,31 @@
 namespace Loom.Jobs;
 
-/// <summary>Runs one attempt of a step or of its undo, and records how it has ended.</summary>
-/// <param name="job">The claim.</param>
+/// <summary>Runs one attempt of a step or of its undo, and records in the journal how it has ended.</summary>
+/// <remarks>
+/// The function acts on other systems, and the worker may die at any moment. So a step with an undo is recorded before
+/// it runs, and can be undone even if its end is never recorded (rule J13). The result and the writes of
+/// <c>CommitWithStep</c> are stored in one transaction. An attempt that is interrupted, because its job or its worker
+/// stops, does not count as a failure.
+/// </remarks>
+/// <param name="job">The job under its current claim.</param>
 /// <param name="journal">The job's journal.</param>
-/// <param name="stopNow">Cancelled as soon as the job is stopped. The claim's own token follows after the time to drain.</param>
+/// <param name="stopNow">
+/// Cancelled as soon as the job is stopped. The claim's own token follows after the drain timeout.
+/// </param>
 internal sealed class StepRunner(JobContext job, Journal journal, CancellationToken stopNow)
 {
     private readonly HeldJob held = job.Held;
 
-    /// <summary>The last failure of an attempt, for the job's record. It is null if there was none.</summary>
+    /// <summary>
+    /// The error of the last failed attempt under this claim, for the job's record. It is null if none has failed.
+    /// </summary>
     public string? LastError { get; private set; }
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
 
+    /// <summary>Runs one attempt of a step, and records its result, its next attempt or its final failure.</summary>
     /// <param name="call">The step.</param>
-    /// <param name="before">Its entry, which may not be stored yet.</param>
+    /// <param name="before">The step's entry before this attempt. It may not be stored yet.</param>
     public async Task StepAsync(StepCall call, StepRecord before)
     {
         JobUndoState undo = call.Undo is null ? JobUndoState.None : JobUndoState.Possible;
@@ -23,16 +34,17 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
             Timeout = call.Options.Timeout,
         };
 
-        // If the worker dies in the step, an undo must know that it has begun. In a full store, the refusal must come first.
+        // Record the step before it runs in two cases. If it has an undo, that must run even if the worker dies in the
+        // step. And if the store is nearly full, its refusal must come before the work is done.
         if ((call.Undo is not null || journal.IsShortOfSpace) && !journal.Shows(attempt.Begun))
         {
             await journal.WriteStepAsync(attempt.Begun, null).ConfigureAwait(false);
         }
 
-        // It is set when the function has returned. The step's own writes may still fail after that.
+        // This is set when the function has returned. The step's own writes may still fail after that.
         Func<byte[]>? result = null;
 
-        // A step that is cut short gives no result, so one whose undo needs that gets time to finish.
+        // An interrupted step has no result. So a step whose undo needs the result gets the drain timeout to finish.
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
             held.Token,
             call.UndoNeedsResult ? default : stopNow
@@ -78,6 +90,7 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
             return retryAt is null ? journal.Ended(call, entry, error) : entry with { DueAt = retryAt, Error = error };
         }
 
+        // Returns the entry for an attempt that has not succeeded, with what the undo needs to know about it.
         StepRecord Unfinished()
         {
             if (!call.UndoNeedsResult || attempt.WasAbandoned || (before.HasLateResult && result is null))
@@ -85,7 +98,7 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
                 return attempt.Begun;
             }
 
-            // A function that has thrown has no result, and must have left nothing behind.
+            // A function that has thrown has no result for its undo, and is required to leave nothing behind.
             return result is null
                 ? attempt.Begun with
                 {
@@ -99,12 +112,13 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
         }
     }
 
-    /// <summary>
-    /// One attempt of an undo. A step whose end was never recorded may have done its work. If its undo needs its result,
-    /// the attempt is one of the step itself.
-    /// </summary>
-    /// <param name="entry">The step.</param>
-    /// <param name="call">It is null if the workflow has not come to this step.</param>
+    /// <summary>Runs one attempt of a step's undo, and records how it has ended.</summary>
+    /// <remarks>
+    /// A step whose end was never recorded may have done its work. If its undo needs the result, this runs the step
+    /// itself again, and the next call runs the undo.
+    /// </remarks>
+    /// <param name="entry">The step's entry.</param>
+    /// <param name="call">The step in the replay, or null if this version of the workflow has not called it.</param>
     public async Task UndoAsync(StepRecord entry, StepCall? call)
     {
         bool hasResult = entry.State == JobState.Done || entry.HasLateResult;
@@ -126,7 +140,7 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
         }
         catch (WorkflowFaultException mistake)
         {
-            // As a failed undo it can also be skipped, which a parked job cannot.
+            // We record the bug as a failed undo, and do not park the job, because an operator can skip a failed undo.
             await journal.WriteStepAsync(PutAside(mistake.Message), null).ConfigureAwait(false);
         }
 
@@ -153,7 +167,8 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
         {
             Func<byte[]> value = await call!.Run!(token).ConfigureAwait(false);
 
-            // The workflow has got its failure or the cancel, and must get the same in each replay.
+            // Only the undo gets this result. The workflow has received a failure or the cancel for this step, and must
+            // receive the same in each replay.
             return () =>
                 begun with
                 {
@@ -185,7 +200,10 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
         }
     }
 
-    /// <summary>Throws if the attempt was cut short, which does not count as a failure.</summary>
+    /// <summary>
+    /// Runs a function, and records its success or its failure. If the attempt is interrupted, this throws and records
+    /// neither, because that does not count as a failure.
+    /// </summary>
     private async Task AttemptAsync(
         StepAttempt attempt,
         StepCall? call,
@@ -231,6 +249,10 @@ internal sealed class StepRunner(JobContext job, Journal journal, CancellationTo
         }
     }
 
+    /// <summary>
+    /// Returns whether an exception counts as a failed attempt. It does not if the attempt was interrupted, the
+    /// workflow has a bug, the store is full, or another version must run the job.
+    /// </summary>
     private bool Counts(Exception exception, CancellationToken stop) =>
         !stop.IsCancellationRequested
         && !job.WorkerStop.IsCancellationRequested

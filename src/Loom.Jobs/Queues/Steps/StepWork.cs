@@ -3,38 +3,56 @@ using System.Collections.Concurrent;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Begins what the open calls of a workflow need: it runs steps, enqueues children, and writes the entries of waits. Only
-/// the run's loop calls it. The work itself goes on beside that loop, and wakes it when it has ended.
+/// Does the work for the open calls of a workflow. It runs steps, enqueues children, and writes the entries of delays
+/// and of waits for signals.
 /// </summary>
+/// <remarks>
+/// <para><see cref="Replay"/> only delivers what the journal has, and this class is what fills the journal. Only the
+/// loop of <see cref="WorkflowRun"/> calls it. Each piece of work runs in the background and wakes that loop when it
+/// has ended, and the loop then calls <see cref="Collect"/>.</para>
+/// <para>A worker may get to a job late, when a signal has arrived and several timers have passed. They must still end
+/// in the order of their times, so that the right one wins a race. And only one signal is delivered at a time, to a
+/// wait that is awaited (rule J11).</para>
+/// </remarks>
 internal sealed class StepWork(JobContext job, Journal journal, StepRunner runner)
 {
     private readonly HeldJob held = job.Held;
     private readonly ConcurrentQueue<(StepCall Call, Exception? Failure)> finished = [];
 
-    // Steps that are due, while as many run as the worker runs jobs.
+    // Steps that are due, but must wait because MaxConcurrency steps of this job are running.
     private readonly Queue<StepCall> queuedSteps = [];
 
-    private readonly List<(StepCall Call, StepRecord Entry)> overSleeps = [];
+    private readonly List<(StepCall Call, StepRecord Entry)> dueSleeps = [];
 
+    /// <summary>The enqueue of the last child with an order key, which the next such child must wait for.</summary>
     private Task lastOrdered = Task.CompletedTask;
+
     private int active;
     private int runningSteps;
 
-    /// <summary>Whether a step runs, or a write is under way.</summary>
+    /// <summary>Whether a step is running, or a write is in flight.</summary>
     public bool IsActive => active > 0;
 
-    /// <summary>The first exception of any work. No further work may begin then.</summary>
+    /// <summary>
+    /// The first exception with which any work has ended, or null if there is none. No further work may start after it.
+    /// </summary>
     public Exception? Failure { get; private set; }
 
     public Mailbox Mailbox { get; } = new(job.Held);
 
-    /// <summary>Takes note of the work that has ended. Only then may the ends behind it be delivered.</summary>
+    /// <summary>
+    /// Takes note of the work that has ended. Only after this may its results, and later ones, be delivered.
+    /// </summary>
     public void Collect(Replay replay)
     {
         while (finished.TryDequeue(out (StepCall Call, Exception? Failure) one))
         {
             active--;
-            runningSteps -= one.Call.Kind == JobStepKind.Step ? 1 : 0;
+            if (one.Call.Kind == JobStepKind.Step)
+            {
+                runningSteps--;
+            }
+
             one.Call.IsBusy = false;
             journal.Release(one.Call);
             Failure ??= one.Failure;
@@ -42,6 +60,9 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         }
     }
 
+    /// <summary>
+    /// Starts the work for all calls that need some now, and sets timers for those that need it later.
+    /// </summary>
     public async ValueTask BeginDueAsync(Replay replay)
     {
         DateTimeOffset now = held.Store.Time.GetUtcNow();
@@ -73,10 +94,17 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         }
     }
 
-    /// <summary>The stored entry of a call that is still open. It is null if there is none, or if a retry has taken it back.</summary>
+    /// <summary>
+    /// Returns the stored entry of a call that is still open. It returns null if there is none, or if a retry has taken
+    /// the entry's failure back.
+    /// </summary>
     private StepRecord? OpenEntry(StepCall call) =>
         journal.Entries.Find(call.Key) is { State: JobState.Waiting } entry ? entry : null;
 
+    /// <summary>
+    /// Returns the entry from which the work on a call continues. That is the stored one, or a new one if the call is
+    /// new or the job was retried since.
+    /// </summary>
     private StepRecord EntryToContinue(Replay replay, StepCall call, DateTimeOffset now)
     {
         StepRecord? stored = journal.Entries.Find(call.Key);
@@ -98,9 +126,13 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
     }
 
     /// <summary>
-    /// A wait counts from the time that the workflow sees, so that it can compute the time until a date. But a time limit must
-    /// not have passed because the job was parked, or because an older version has kept it waiting for something else.
+    /// Returns the time from which a new wait counts. That is normally the value of <c>job.UtcNow</c>, so that the
+    /// workflow can compute the delay until a date.
     /// </summary>
+    /// <remarks>
+    /// A wait that serves as a timeout counts from now instead, if the job was parked or an older version has kept it
+    /// waiting for something else. That lost time must not use the timeout up.
+    /// </remarks>
     private DateTimeOffset StartOfWait(Replay replay, StepCall call, DateTimeOffset now)
     {
         bool isTimeLimit = call.Kind == JobStepKind.Signal || replay.Open.Count > 1;
@@ -113,7 +145,8 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         StepRecord? stored = journal.Entries.Find(call.Key);
         if (call.Kind == JobStepKind.Child)
         {
-            // A child that the stop of an ancestor has ended goes on only after a retry.
+            // A child that has failed, or was stopped with an ancestor, is enqueued again only after a retry of this
+            // job.
             if (stored is null || (stored.State != JobState.Waiting && stored.Round < held.Record.Revival))
             {
                 BeginChild(call, EntryToContinue(replay, call, now), stored);
@@ -139,14 +172,17 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         StepRecord entry = EntryToContinue(replay, call, now);
         if (!TryWait(replay, call, entry, now))
         {
-            overSleeps.Add((call, entry));
+            dueSleeps.Add((call, entry));
         }
     }
 
-    /// <summary>A worker may come late, when several things have happened. They must end in the order of their times.</summary>
+    /// <summary>
+    /// Ends the delays whose time has passed, the earliest first. A delay waits while a signal or a timeout that
+    /// happened before it is not delivered yet, because a late worker must not change the winner of a race.
+    /// </summary>
     private void EndSleeps(Replay replay, DateTimeOffset now)
     {
-        if (overSleeps.Count == 0)
+        if (dueSleeps.Count == 0)
         {
             return;
         }
@@ -155,7 +191,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         DateTimeOffset? signal = Mailbox.FindFirst(waits)?.Signal.SentAt;
         DateTimeOffset? timeout = waits.Count == 0 ? null : waits.Min(EndOf);
         bool isServing = IsServingSignal(replay);
-        foreach ((StepCall Call, StepRecord Entry) sleep in overSleeps.DistinctBy(one => one.Call).OrderBy(EndOf))
+        foreach ((StepCall Call, StepRecord Entry) sleep in dueSleeps.DistinctBy(one => one.Call).OrderBy(EndOf))
         {
             if (isServing || signal <= EndOf(sleep) || timeout < EndOf(sleep))
             {
@@ -167,13 +203,16 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             }
         }
 
-        overSleeps.Clear();
+        dueSleeps.Clear();
     }
 
     private static DateTimeOffset EndOf((StepCall Call, StepRecord Entry) wait) =>
         wait.Entry.StartedAt + wait.Call.Delay;
 
-    /// <summary>Returns false if the time of a wait is over. It is computed anew in each run, so a new version can change it.</summary>
+    /// <summary>
+    /// Stores the due time of a wait, and sets its timer. Returns false if that time has passed. The due time is
+    /// computed again in each run, so that a new version of the workflow can change it.
+    /// </summary>
     private bool TryWait(Replay replay, StepCall call, StepRecord entry, DateTimeOffset now)
     {
         DateTimeOffset due = entry.StartedAt + call.Delay;
@@ -202,7 +241,10 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
                 .Select(call => (call, EntryToContinue(replay, call, now))),
         ];
 
-    /// <summary>One signal or timeout at a time, and only when the workflow has got the last. It may then wait for another kind.</summary>
+    /// <summary>
+    /// Ends one wait with its signal or its timeout. It ends the next only after the workflow has received the last,
+    /// because the workflow may then wait for another kind.
+    /// </summary>
     private void ServeSignalWaits(Replay replay, DateTimeOffset now)
     {
         if (IsServingSignal(replay))
@@ -220,7 +262,8 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
             }
             else
             {
-                // An earlier end is being written. It may win a race against this wait, and the signal would then be lost.
+                // An earlier result is being written. It may win a race against this wait, and the signal would then be
+                // lost.
                 journal.Release(taker);
             }
 
@@ -245,7 +288,10 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         }
     }
 
-    /// <summary>After a retry, a child that has failed goes on with its steps, or begins anew if it was undone.</summary>
+    /// <summary>
+    /// Starts to enqueue a child. If the child has <paramref name="failed"/> before and the job was retried, the child
+    /// continues after its finished steps, or starts from the top if it was undone.
+    /// </summary>
     private void BeginChild(StepCall call, StepRecord fresh, StepRecord? failed)
     {
         (string queue, NewJob first) = call.Child;
@@ -260,9 +306,21 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         }
 
         Task before = child.OrderKey is null ? Task.CompletedTask : lastOrdered;
-        Begin(call, () => child.OrderKey is null ? EnqueueAsync() : lastOrdered = EnqueueAsync());
+        Begin(call, StartEnqueue);
 
-        // Entries that are under way together may pass each other. After a failed one, none of an order may follow.
+        Task StartEnqueue()
+        {
+            Task enqueue = EnqueueAsync();
+            if (child.OrderKey is not null)
+            {
+                lastOrdered = enqueue;
+            }
+
+            return enqueue;
+        }
+
+        // Writes that are in flight together may overtake each other, so a child with an order key waits for the one
+        // before it. If that one has failed, no further one may be enqueued.
         async Task EnqueueAsync()
         {
             await before.ConfigureAwait(false);
@@ -288,7 +346,7 @@ internal sealed class StepWork(JobContext job, Journal journal, StepRunner runne
         {
             failure = WorkflowFaults.NotStored($"The value of the {call.Subject}", why);
         }
-        // The run ends with it.
+        // The run's loop finds the exception in Failure, and ends with it.
         catch (Exception exception)
         {
             failure = exception;

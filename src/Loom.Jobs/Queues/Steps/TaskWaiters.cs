@@ -3,35 +3,45 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Jobs;
 
-/// <summary>Who would get the result of a task.</summary>
+/// <summary>Which code would receive the result of a task. If several would, the greatest value counts.</summary>
 internal enum Receiver
 {
-    /// <summary>The result would be lost, as that of the loser of <c>Task.WhenAny</c>.</summary>
+    /// <summary>No code would receive the result, as for the loser of <c>Task.WhenAny</c>.</summary>
     None,
 
-    /// <summary>A helper method without a result that the workflow does not await now, such as a loop that listens for signals.</summary>
+    /// <summary>
+    /// A helper method would receive the result. That method returns no value and is not awaited by the workflow now,
+    /// like a loop that listens for signals.
+    /// </summary>
     Background,
 
+    /// <summary>The workflow's method would receive the result, directly or through helper methods.</summary>
     Workflow,
 }
 
-/// <summary>
-/// Finds out what waits for a task of a workflow. <c>Task.WhenAny</c> throws nothing and leaves its losers alive, so Loom
-/// must look behind it. Otherwise a loser would swallow a signal, and a failure or a cancel would pass for a success.
-/// </summary>
+/// <summary>Finds out which code awaits a task of a workflow, by following the continuations of the task.</summary>
 /// <remarks>
-/// No public member of a task tells this, so private ones are used. The tests of races fail if a version of .NET renames
-/// one. Only the workflow's own thread changes them, and it does not run meanwhile.
+/// <para><c>Task.WhenAny</c> throws nothing, and leaves its losers running. If we did not look behind it, a wait that
+/// has lost a race would swallow the next signal, and a failure or a cancel would pass for a success.</para>
+/// <para>No public member of a task tells this, so we use private ones. The tests of races fail if a version of .NET
+/// renames one. No lock is needed, because only the workflow's own code changes those members, and it does not run
+/// meanwhile.</para>
 /// </remarks>
 internal static class TaskWaiters
 {
-    /// <summary>Whether anything waits for a task that has not ended.</summary>
+    /// <summary>Returns whether any code awaits a task that has not completed.</summary>
     public static bool IsAwaited(Task task) => Of(task).Length > 0;
 
-    /// <summary>Whether anything waits for a task that has not ended, or once did. A race that it has lost leaves an empty list.</summary>
+    /// <summary>
+    /// Returns whether any code awaits a task that has not completed, or once did. We can tell, because a race that the
+    /// task has lost leaves an empty list of continuations behind.
+    /// </summary>
     public static bool WasEverAwaited(Task task) => ContinuationOf(task) is not null;
 
-    /// <summary>Whether any code has taken the exception of a faulted task: an await, <c>Task.WhenAll</c>, or a look at it.</summary>
+    /// <summary>
+    /// Returns whether any code has taken the exception of a faulted task: by an await, by <c>Task.WhenAll</c>, or by
+    /// reading it.
+    /// </summary>
     public static bool WasObserved(Task faulted)
     {
         const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
@@ -45,23 +55,34 @@ internal static class TaskWaiters
                 .GetValue(holder)!;
     }
 
-    /// <summary>Follows the waiters of a task through helper methods and <c>Task.WhenAll</c>. One of an unknown kind counts as the workflow.</summary>
+    /// <summary>
+    /// Returns which code would receive the result of a task. It follows the task's waiters through helper methods and
+    /// <c>Task.WhenAll</c>. A waiter of an unknown kind counts as the workflow.
+    /// </summary>
     public static Receiver ReceiverOf(Task task, Task workflow)
     {
         Receiver best = IsMethodWithoutResult(task) ? Receiver.Background : Receiver.None;
         foreach (object waiter in Of(task))
         {
-            Receiver one =
-                TaskOf(waiter) is not { } next || next == workflow ? Receiver.Workflow
-                : next.IsCompleted ? Receiver.None
-                : ReceiverOf(next, workflow);
-            best = one > best ? one : best;
+            Receiver one = Receiver.Workflow;
+            if (TaskOf(waiter) is { } next && next != workflow)
+            {
+                one = next.IsCompleted ? Receiver.None : ReceiverOf(next, workflow);
+            }
+
+            if (one > best)
+            {
+                best = one;
+            }
         }
 
         return best;
     }
 
-    /// <summary>Adds each <c>Task.WhenAny</c> that waits for a task, also through helper methods.</summary>
+    /// <summary>
+    /// Adds to <paramref name="races"/> each <c>Task.WhenAny</c> that waits for a task, directly or through helper
+    /// methods.
+    /// </summary>
     public static void AddRaces(Task task, HashSet<Task> seen, List<Task> races)
     {
         foreach (Task waiter in Of(task).Select(TaskOf).OfType<Task>().Where(one => !one.IsCompleted && seen.Add(one)))
@@ -75,11 +96,16 @@ internal static class TaskWaiters
         }
     }
 
-    /// <summary>Lets the await of a <c>Task.WhenAny</c> throw.</summary>
+    /// <summary>
+    /// Faults the task of a <c>Task.WhenAny</c>, so that its await throws. The public API has no way to do that.
+    /// </summary>
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "TrySetException")]
     public static extern bool TryFail(Task race, object exception);
 
-    /// <summary>Adds each task that takes part in a <c>Task.WhenAny</c> and may end with this one: itself, or a <c>Task.WhenAll</c> of it.</summary>
+    /// <summary>
+    /// Adds to <paramref name="racers"/> each task that takes part in a <c>Task.WhenAny</c> and may complete with
+    /// <paramref name="task"/>: that task itself, or a <c>Task.WhenAll</c> of it.
+    /// </summary>
     public static void AddRacers(Task task, List<Task> racers)
     {
         if (ContinuationOf(task) is not (Task or List<object?>))
@@ -100,7 +126,9 @@ internal static class TaskWaiters
         }
     }
 
-    /// <summary>The task of the async method that a continuation resumes, or null if it is something else.</summary>
+    /// <summary>
+    /// Returns the task of the async method that a continuation resumes, or null if the continuation is something else.
+    /// </summary>
     public static Task? TaskOf(object? continuation) =>
         continuation switch
         {
@@ -112,7 +140,10 @@ internal static class TaskWaiters
             _ => null,
         };
 
-    /// <summary>The result of <c>Task.WhenAny</c> is a task.</summary>
+    /// <summary>
+    /// Returns whether a task comes from <c>Task.WhenAny</c>. We recognize that by its result being a task, while it is
+    /// not the task of an async method.
+    /// </summary>
     private static bool IsRace(Task task) =>
         !task.GetType().Name.StartsWith("AsyncStateMachineBox", StringComparison.Ordinal)
         && task.GetType().BaseType?.GenericTypeArguments is [var result]

@@ -1,9 +1,21 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// Runs the undos of a job whose workflow has ended, the last step first (J13). Only the workflow has the functions that
-/// undo, so they come from its replay.
+/// Runs the undos (compensations) of a stopped job whose workflow has ended, in the reverse order of its steps
+/// (rule J13).
 /// </summary>
+/// <remarks>
+/// <para>An undo is a function, and cannot be stored. So the workflow is replayed first, and the undos come from its
+/// calls. A child is undone by enqueueing it again as cancelled, so that it undoes its own steps. The invariants
+/// are:</para>
+/// <list type="bullet">
+/// <item>No undo starts while a child is open.</item>
+/// <item>The end of each undo is recorded before the undo of an earlier step starts, so another worker can continue.
+/// Only children that ran in parallel are undone in parallel.</item>
+/// <item>An undo that has failed for good stops the undos of all earlier steps, until a caller retries or skips
+/// it.</item>
+/// </list>
+/// </remarks>
 internal sealed class Undoing(JobContext job, Journal journal, Replay replay, StepRunner runner)
 {
     private readonly HeldJob held = job.Held;
@@ -13,11 +25,14 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
 
-    /// <summary>Returns how the claim ends, or null if the worker stops or has lost the job.</summary>
-    /// <param name="maySkip">False if the caller's last skip was for something else.</param>
+    /// <summary>Runs undos until all are done, one has failed for good, or the job must wait.</summary>
+    /// <param name="maySkip">
+    /// False if the caller's last skip was meant for a clean-up step, and so not for an undo.
+    /// </param>
+    /// <returns>How the claim ends, or null if the worker is stopping or has lost the job.</returns>
     public async Task<RunEnd?> RunAsync(bool maySkip)
     {
-        // A step whose end was never recorded is the last one.
+        // A step whose end was never recorded counts as the last one, and so is undone first.
         List<StepRecord> all =
         [
             .. journal
@@ -35,15 +50,16 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
             return PutAside(failed);
         }
 
-        // Any write of this round shows that the skip was used.
+        // A skip applies once. Any entry that was written since it was requested shows that it was used.
         if (maySkip && all.TrueForAll(entry => entry.Round < held.Record.SkipsUndoBefore))
         {
-            // An undo that kills its workers has no recorded failure. It is the one that comes next.
+            // An undo that kills its workers has no recorded failure. In that case, the skip means the next undo.
             StepRecord? asked = due.FirstOrDefault(entry => entry.Undo == JobUndoState.Failed) ?? due.FirstOrDefault();
             skipped = asked?.Key;
             if (asked is { Kind: JobStepKind.Child } && asked != due.Peek())
             {
-                // A child has failed to undo itself while later steps of this job ran.
+                // A child has failed to undo itself while later steps of this job ran. Only that child is handled in
+                // this run.
                 due = new([asked]);
             }
         }
@@ -61,20 +77,27 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
             }
         }
 
-        // A child that has failed and undone itself leaves the other steps of its parent as they were.
+        // A child that has failed and undone itself does not count, because it leaves the other steps of its parent as
+        // they were.
         bool isUndone = journal.Entries.All.Exists(entry =>
             entry is { Undo: JobUndoState.Done } and ({ State: JobState.Done } or { Kind: JobStepKind.Step })
         );
         return RunEnd.Undone(isUndone);
     }
 
+    /// <summary>
+    /// Returns the end that marks the job as dead, because the undo of this entry has failed for good.
+    /// </summary>
     public static RunEnd PutAside(StepRecord failed) =>
         RunEnd.PutAside(
             $"The undo of the {failed.Subject} has failed. A retry repeats only the undo. If you undo it by hand, skip it. {failed.Error}",
             hasUndo: true
         );
 
-    /// <summary>The last children, as far as each was called before any of them had ended. None rests on another.</summary>
+    /// <summary>
+    /// Returns the children at the start of <paramref name="lastFirst"/> that can be undone in parallel. Each of them
+    /// was called before any of them had ended, so none depends on another's result.
+    /// </summary>
     private static IEnumerable<StepRecord> SideBySide(IEnumerable<StepRecord> lastFirst)
     {
         long lastCalled = 0;
@@ -89,7 +112,10 @@ internal sealed class Undoing(JobContext job, Journal journal, Replay replay, St
         }
     }
 
-    /// <summary>Does the next thing for the first entry. Returns how the claim ends, or null if it can go on.</summary>
+    /// <summary>
+    /// Takes the next action for the first entry that needs an undo. Returns how the claim ends, or null if the caller
+    /// can continue.
+    /// </summary>
     private async Task<RunEnd?> UndoFirstAsync(Queue<StepRecord> due)
     {
         StepRecord entry = journal.Entries.Find(due.Peek().Key)!;

@@ -1,6 +1,10 @@
 namespace Loom.Jobs;
 
-/// <summary>Decides what follows when a workflow has returned: its job is done, or it starts again.</summary>
+/// <summary>
+/// Decides what happens to a job whose workflow has returned. Usually the job is done. It starts again if the workflow
+/// continues as new, or has not read a signal from <c>SignalOrEnqueueAsync</c>. It waits while a child is open, and
+/// fails if a failed child is not undone.
+/// </summary>
 internal sealed class WorkflowCompletion(HeldJob held, Replay replay, Mailbox mailbox)
 {
     private readonly List<StepRecord> all = replay.Entries.All;
@@ -9,7 +13,8 @@ internal sealed class WorkflowCompletion(HeldJob held, Replay replay, Mailbox ma
     {
         if (all.Exists(entry => entry.IsOpenChild))
         {
-            // The function has dropped the call, but the child's data lies within that of this job.
+            // The workflow has dropped the call. The job must still wait, because the child's data lies within its own,
+            // and would be deleted with it.
             return RunEnd.Waiting("its children", null, replay.Entries.Revision);
         }
 
@@ -24,7 +29,10 @@ internal sealed class WorkflowCompletion(HeldJob held, Replay replay, Mailbox ma
         return end with { Commit = replay.Context.Completion };
     }
 
-    /// <summary>The payload of an unread signal that would have started the job, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the payload of an unread signal that would have started the job, or null if there is none. The job
+    /// starts again with it, so that the signal is not lost.
+    /// </summary>
     private ReadOnlyMemory<byte>? PayloadForUnreadSignal()
     {
         if (mailbox.FirstStarting is not { } starting)
@@ -32,7 +40,8 @@ internal sealed class WorkflowCompletion(HeldJob held, Replay replay, Mailbox ma
             return null;
         }
 
-        // A run that had this signal and this payload from its start, and has read nothing, would do the same for ever.
+        // If this run already had that signal and that payload at its start, and has read no signal, the next run would
+        // do the same for ever.
         DateTimeOffset began = replay.Entries.StartedAt ?? replay.Now;
         bool wouldRepeat =
             starting.SentAt <= began
@@ -47,7 +56,8 @@ internal sealed class WorkflowCompletion(HeldJob held, Replay replay, Mailbox ma
             .Then(
                 (record, _) =>
                 {
-                    // A job that waits to replace this one takes its place only if it has no steps. Unread signals would go with it.
+                    // A job that waits to replace this one does so only if this one has no steps. Unread signals would
+                    // be lost then, so we hold the replacement back with HasSteps.
                     bool hasUnread = mailbox.Count > 0 || record.Signals > mailbox.Seen;
                     return record with { HasSteps = hasUnread && !record.Next.IsEmpty };
                 }

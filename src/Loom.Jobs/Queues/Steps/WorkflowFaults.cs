@@ -1,6 +1,8 @@
 namespace Loom.Jobs;
 
-/// <summary>Why a job is parked: the mistakes in a workflow's own code, each with what mends it.</summary>
+/// <summary>
+/// Creates the exceptions for bugs in a workflow's own code, which park its job. Each message says how to fix the bug.
+/// </summary>
 internal static class WorkflowFaults
 {
     public static WorkflowFaultException ForeignAwait() =>
@@ -62,6 +64,8 @@ internal static class WorkflowFaults
         );
 }
 
-/// <summary>A mistake in a workflow's own code. It parks the job: nothing is undone, and a mended version continues it.</summary>
+/// <summary>
+/// A bug in a workflow's own code. It parks the job: nothing is undone, and a fixed version continues the job.
+/// </summary>
 internal sealed class WorkflowFaultException(string message, Exception? inner = null)
     : InvalidOperationException(message, inner);

@@ -5,8 +5,12 @@ using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
 namespace Loom.Jobs;
 
-/// <summary>
-/// Takes a workflow as far as it can go under one claim. It is one state machine:
+/// <summary>Takes a workflow as far as it can go under one claim, and decides how that claim ends.</summary>
+/// <remarks>
+/// <para>A workflow may last for days, but occupies a worker only while it has something to do. So each claim first
+/// replays the workflow from its journal (<see cref="Replay"/>). It then does the work for the calls that have no
+/// result yet (<see cref="StepWork"/>), and suspends the job as soon as the workflow only waits. For a stopped job, it
+/// delivers the cancel and runs the undos (<see cref="Undoing"/>). This is one state machine:</para>
 /// <code>
 ///  Replaying ──┬─────────────────────▶ Running ◀──────────────┐
 ///              │ the job is stopped     ▲  │ the function     │ the failure
@@ -17,13 +21,24 @@ namespace Loom.Jobs;
 ///              └───────────────────────▶ Undoing
 ///                it was ended by force
 /// </code>
-/// Each state may also end the claim: the job then waits, is parked, or has ended. Whether the job is stopped is fixed when
-/// the claim begins. A stop that comes later ends the claim, and so does a failure that the function does not catch.
-/// </summary>
+/// <para>Each state may also end the claim: the job then waits, is parked, or has ended. The invariants are:</para>
+/// <list type="bullet">
+/// <item>No new call starts until the replay has made or dropped each recorded call. Otherwise a renamed step would
+/// charge twice (rule J12).</item>
+/// <item>Whether the job is stopped is fixed for the whole claim. A stop that comes later ends the claim, and so does a
+/// failure that the workflow does not catch. The next claim then undoes the job.</item>
+/// <item>The cancel is written to the journal before it is delivered, so each replay receives it at the same point
+/// (rule J13).</item>
+/// <item>A bug in the workflow parks the job, and never undoes or completes it.</item>
+/// <item>The run returns only when all work that it has started has ended, or was abandoned.</item>
+/// </list>
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Its source of tokens has no timer, and so holds nothing.")]
 internal sealed class WorkflowRun
 {
-    /// <summary>A signal that this version cannot read is offered to the workers again after this time.</summary>
+    /// <summary>
+    /// After this time, a job with a signal that this version cannot read is offered to the workers again.
+    /// </summary>
     private static readonly TimeSpan UnreadableSignalPause = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan FullStorePause = TimeSpan.FromSeconds(30);
@@ -39,7 +54,8 @@ internal sealed class WorkflowRun
     private readonly IdleWait idle;
     private Replay replay;
 
-    // Whether the caller's last skip was for a step that cleans up, and so is for no undo.
+    // Whether the caller's last skip was meant for a clean-up step of the workflow, so that it must not skip an undo
+    // too.
     private bool isSkipUsed;
 
     public WorkflowRun(JobContext job, Func<WorkflowContext, Task> workflow, int version)
@@ -57,36 +73,49 @@ internal sealed class WorkflowRun
 
     private enum State
     {
-        /// <summary>Gives the function all that the journal has, and checks that it makes the recorded calls.</summary>
+        /// <summary>
+        /// Delivers all results in the journal to the workflow, and checks that it makes the recorded calls.
+        /// </summary>
         Replaying,
 
-        /// <summary>Does the work of the open calls, and gives the function their ends.</summary>
+        /// <summary>Does the work of the open calls, and delivers their results to the workflow.</summary>
         Running,
 
-        /// <summary>Stops the children and waits for them. Then it records the cancel.</summary>
+        /// <summary>Stops the children and waits for them, and then records the cancel.</summary>
         Stopping,
 
-        /// <summary>Decides what the function's return or exception means for the job.</summary>
+        /// <summary>Decides what the workflow's return or exception means for the job.</summary>
         Concluding,
 
-        /// <summary>Takes back the failure or the cancel that has ended the job, after a caller has asked for a retry.</summary>
+        /// <summary>
+        /// Takes back the failure or the cancel that has ended the job, after a caller has asked for a retry.
+        /// </summary>
         Retrying,
 
         Undoing,
         Ended,
     }
 
-    /// <summary>How the claim ends. It is null if the run was cut short.</summary>
+    /// <summary>How the claim ends. It is null while the workflow runs, and if the run was interrupted.</summary>
     public RunEnd? End { get; private set; }
 
-    /// <summary>Why the run was cut short, or what the function has not caught.</summary>
+    /// <summary>
+    /// The exception that has interrupted the run, or the failure that the workflow has not caught. It is null if there
+    /// is neither.
+    /// </summary>
     public Exception? Failure { get; private set; }
 
     private JobRecord Record => held.Record;
 
+    /// <summary>
+    /// Whether the job was already stopped when it was claimed, so that this run only cleans up and undoes.
+    /// </summary>
     private bool IsStopping => Record.EndsAs is not null;
 
-    /// <summary>Returns when the claim can end. All steps that it has begun have ended then.</summary>
+    /// <summary>
+    /// Runs the state machine, and returns when the claim can end. All steps that it has started have ended by then. It
+    /// throws <see cref="Failure"/> if there is one.
+    /// </summary>
     public async Task RunAsync()
     {
         StepAttempt.Leave();
@@ -108,7 +137,7 @@ internal sealed class WorkflowRun
             );
             End = waiting.Then((record, _) => record with { Error = full.Message });
         }
-        // The attempt decides what it means for the job.
+        // JobAttempt decides what the exception means for the job.
         catch (Exception exception)
         {
             Failure = exception;
@@ -153,7 +182,8 @@ internal sealed class WorkflowRun
 
         if (!IsStopping && journal.Entries.HasBegunUndo)
         {
-            // It was ended by force in the middle of its undo, and then retried.
+            // The job was ended by force in the middle of its undos, and then retried. Some steps may be undone, so it
+            // must start from the top.
             return EndWith(RunEnd.Restarted);
         }
 
@@ -165,7 +195,7 @@ internal sealed class WorkflowRun
 
         ThrowIfFaulty();
 
-        // No new call may begin before this. It could be a recorded one under another name.
+        // No new call may start before this check, because it could be a recorded call under another name.
         if (replay.FirstMissed() is { } missed)
         {
             throw WorkflowFaults.Departs(
@@ -197,7 +227,8 @@ internal sealed class WorkflowRun
             await replay.AdvanceAsync(journal.FirstWriting).ConfigureAwait(false);
             ThrowIfFaulty();
 
-            // Behind the cancel, a helper method may still be cleaning up when the workflow has thrown.
+            // After the cancel, an exception of the workflow is not enough to conclude, because a helper method may
+            // still be cleaning up.
             if (
                 (replay.Thrown is not null && replay.CancelledAt is null)
                 || (replay.IsFinished && replay.Open.Unfinished == 0)
@@ -227,7 +258,8 @@ internal sealed class WorkflowRun
             return EndWith(RunEnd.Undone(isUndone: false));
         }
 
-        // A workflow that has thrown may have left helper methods behind, whose catch and finally must run too.
+        // A workflow that has thrown may have left helper methods behind. They need the cancel too, so that their catch
+        // and finally blocks run.
         bool isAwaiting = replay.Thrown is null
             ? replay.Open.Count > 0
             : replay.Open.All.Any(call => TaskWaiters.IsAwaited(call.Task));
@@ -259,7 +291,8 @@ internal sealed class WorkflowRun
             && !replay.TakenBack.Contains(failed.Key);
         if (isRetried && !isSkipped && (isCleanUp || !IsStopping) && !work.IsActive)
         {
-            // No recorded call rests on the failures behind the last one, so they get their attempts again too.
+            // No recorded call depends on a failure that came after the last call. So those steps get their attempts
+            // again too.
             IEnumerable<StepRecord> beside = replay.Failures.UnthrownAfter(journal.Entries.LastAfter ?? default);
             replay.TakenBack.UnionWith(beside.Append(failed!).Select(entry => entry.Key));
             return State.Retrying;
@@ -290,7 +323,10 @@ internal sealed class WorkflowRun
         return EndWith(await new WorkflowCompletion(held, replay, work.Mailbox).EndAsync().ConfigureAwait(false));
     }
 
-    /// <summary>What the workflow has never awaited counts as if it had thrown it in its last line.</summary>
+    /// <summary>
+    /// Returns a failure that the workflow has never awaited, or null if there is none. It counts as if the workflow
+    /// had thrown it in its last line, so any other exception parks the job.
+    /// </summary>
     private JobFailedException? IgnoredFailure() =>
         replay.Failures.FirstIgnored() is { } ignored
             ? StepFailures.FailureIn(ignored) ?? throw WorkflowFaults.Threw(ignored)
@@ -300,7 +336,8 @@ internal sealed class WorkflowRun
     {
         string error = thrown is JobFailedException { InnerException: null } ? thrown.Message : thrown.ToString();
 
-        // A step in a catch block may be a refund or a second way. Only a person can tell.
+        // A step in a catch block may be a refund, or a second way to succeed. Only a person can tell, so the error
+        // names both steps.
         if (failed is not null && replay.Failures.CaughtBefore(failed) is { } caught)
         {
             error =
@@ -311,9 +348,14 @@ internal sealed class WorkflowRun
     }
 
     /// <summary>
-    /// A replay without the failure must still make all recorded calls. If it does not, the function has acted on the
-    /// failure, for example with a refund. To go on would then ship the goods, so the job begins anew.
+    /// Replays the workflow without the failure or the cancel that a retry takes back, to see whether the job can
+    /// continue.
     /// </summary>
+    /// <remarks>
+    /// That replay must still make all recorded calls. If it does not, the workflow has acted on the failure, for
+    /// example with a refund. Continuing would then ship the goods after that refund, so the job starts from the top
+    /// instead (rule J13).
+    /// </remarks>
     private async Task<State> RetryAsync()
     {
         Replay again = new(workflow, replay.Version, job, journal.Entries)
@@ -324,7 +366,11 @@ internal sealed class WorkflowRun
         if (again.Fault is null && again.FirstMissed() is null)
         {
             replay = again;
-            await (IsStopping ? Task.CompletedTask : journal.WithdrawCancelAsync()).ConfigureAwait(false);
+            if (!IsStopping)
+            {
+                await journal.WithdrawCancelAsync().ConfigureAwait(false);
+            }
+
             return State.Running;
         }
 
@@ -339,29 +385,50 @@ internal sealed class WorkflowRun
         return State.Ended;
     }
 
+    /// <summary>Returns the end that suspends the job until its next timer, signal or child.</summary>
     private RunEnd Suspension()
     {
         DateTimeOffset? due = replay.Open.NextDue;
         DateTimeOffset again = held.Store.Time.GetUtcNow() + UnreadableSignalPause;
         string? problem = work.Mailbox.Problem;
-        due = problem is not null && !(due < again) ? again : due;
+        if (problem is not null && (due is null || again < due))
+        {
+            due = again;
+        }
 
         // While a step waits for its next attempt, its last error is that of the job.
         bool retries = replay.Open.Steps > 0;
         bool awaitsSignal = replay.Open.SignalWaits.Count > 0;
 
-        // A job that waits only for one kind of signal, and has got another, may wait for ever.
-        problem ??= awaitsSignal && replay.Open.Unfinished == 0 ? work.Mailbox.DescribeUnread() : null;
+        // A job that waits only for one kind of signal, and has received another, may wait for ever. Its error says so.
+        if (awaitsSignal && replay.Open.Unfinished == 0)
+        {
+            problem ??= work.Mailbox.DescribeUnread();
+        }
+
         RunEnd waiting = RunEnd.Waiting(replay.Open.Describe(), due, journal.Entries.Revision);
         return waiting.Then(
             (record, now) =>
             {
-                // A signal that has come since the last look must wake the job at once (J11).
+                // A signal that has arrived since the mailbox was last read must wake the job at once (rule J11).
                 bool hasNews = awaitsSignal && record.Signals > work.Mailbox.Seen;
                 JobRecord waits = (hasNews ? record.Woken(now) : record) with { Version = replay.Version };
-                return IsStopping ? waits
-                    : retries && runner.LastError is { } error ? waits.WithStepFailure(error, now)
-                    : waits with { Error = problem is null ? (retries ? waits.Error : null) : JobRecord.Cut(problem) };
+                if (IsStopping)
+                {
+                    return waits;
+                }
+
+                if (retries && runner.LastError is { } error)
+                {
+                    return waits.WithStepFailure(error, now);
+                }
+
+                if (problem is not null)
+                {
+                    return waits with { Error = JobRecord.Cut(problem) };
+                }
+
+                return retries ? waits : waits with { Error = null };
             }
         );
     }
@@ -385,7 +452,10 @@ internal sealed class WorkflowRun
         }
     }
 
-    /// <summary>Of the function's exceptions, only a failure and the cancel say something about the job. Any other is a mistake.</summary>
+    /// <summary>
+    /// Throws if the replay has a fault, or the workflow has thrown something unexpected. Only a failure and the cancel
+    /// say something about the job. Any other exception is a bug, and parks the job.
+    /// </summary>
     private void ThrowIfFaulty()
     {
         Exception? thrown = replay.Thrown;
@@ -402,7 +472,10 @@ internal sealed class WorkflowRun
         }
     }
 
-    /// <summary>Waits for the work that has begun. If the job will be undone, its steps and children are told at once.</summary>
+    /// <summary>
+    /// Waits for the work that has started. If the job is going to be undone, it first cancels the running steps. If
+    /// the job was stopped, it also stops its children at once.
+    /// </summary>
     private async Task DrainAsync()
     {
         bool isCancelling = false;
@@ -421,7 +494,7 @@ internal sealed class WorkflowRun
                 held.Cancel(held.Worker.Options.DrainTimeout);
                 await stopNow.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-                // The next claim does this again, so an error loses nothing.
+                // The next claim stops the children again, so we can ignore an error here.
                 Task children = held.IsStopped
                     ? held.Worker.Queue.StopChildrenAsync(held.Id, held.Newest, held.Token)
                     : Task.CompletedTask;

@@ -3,29 +3,39 @@ using Loom.Store.Locks;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Runs the code of one workflow on one thread at a time, and only when Loom gives it an end. So each replay takes the
-/// same course, and Loom knows when the workflow can do nothing more (J12).
+/// Runs the code of one workflow on one thread at a time, and only when <see cref="Replay"/> delivers a result.
 /// </summary>
-/// <param name="failures">Hears of each exception that the workflow's code throws, and of each of its async methods that fails.</param>
-/// <param name="stop">Called with a mistake that the workflow has made.</param>
+/// <remarks>
+/// <para>On the thread pool, the branches of a workflow would run in another order in each replay, and we could not
+/// tell when they have all reached an await. So the workflow runs under our own <c>SynchronizationContext</c>, which
+/// queues its continuations. <see cref="Resume"/> runs that queue until it is empty, and the workflow can then do
+/// nothing more (rule J12).</para>
+/// <para>A continuation that is posted from outside shows that the workflow has awaited something other than its job.
+/// It never runs, and the job is parked.</para>
+/// </remarks>
+/// <param name="failures">
+/// Is told of each exception that the workflow's code throws, and of each of its async methods that fails.
+/// </param>
+/// <param name="stop">Called with the exception for a bug that the workflow has.</param>
 internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception> stop)
 {
     [ThreadStatic]
     private static WorkflowScheduler? running;
 
-    // It flows with the async method in which the cancel was thrown, and into those that it calls.
+    // This is set in the async method in which the cancel was thrown, and flows into the methods that it calls.
     private static readonly AsyncLocal<WorkflowScheduler?> CancelSeenIn = new();
 
     private readonly Queue<(SendOrPostCallback Callback, object? State)> posted = [];
 
-    // .NET tells in no other way that code has awaited a failed task, or has met a bug inside of a try.
+    // First-chance exceptions are the only way in which .NET tells that code has awaited a failed task, or has hit a
+    // bug inside a try block.
     static WorkflowScheduler() =>
         AppDomain.CurrentDomain.FirstChanceException += static (_, thrown) => running?.NoteThrown(thrown.Exception);
 
-    /// <summary>Whether the caller is the workflow's code, in a turn of this scheduler.</summary>
+    /// <summary>Whether the calling code is the workflow's, and is being run by this scheduler.</summary>
     public bool IsCurrent => running == this;
 
-    /// <summary>Whether the calling branch of the workflow has met the cancel, and so is cleaning up.</summary>
+    /// <summary>Whether the calling branch of the workflow has received the cancel, and so is cleaning up.</summary>
     public bool HasCallerSeenCancel => CancelSeenIn.Value == this;
 
     /// <summary>Starts the workflow, and returns when it has ended or awaits.</summary>
@@ -35,14 +45,17 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
         Resume(static () => { });
     }
 
-    /// <summary>Ends a task of the workflow, and returns when all code that follows from that has run.</summary>
+    /// <summary>
+    /// Calls <paramref name="end"/>, which completes a task of the workflow, and returns when all code that follows
+    /// from that has run.
+    /// </summary>
     public void Resume(Action end)
     {
         SynchronizationContext? outer = SynchronizationContext.Current;
         running = this;
         try
         {
-            // Without a context, .NET also runs an await with ConfigureAwait(false) on this thread.
+            // With no current context, .NET also continues an await with ConfigureAwait(false) on this thread.
             SynchronizationContext.SetSynchronizationContext(null);
             end();
             while (posted.TryDequeue(out (SendOrPostCallback Callback, object? State) next))
@@ -59,7 +72,8 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
 
     private void Run(SendOrPostCallback callback, object? state)
     {
-        // .NET resumes a caller at once if it has the present context. With a new one, each async method comes through here.
+        // .NET resumes a caller inline if it has awaited under the current context. With a new context each time, every
+        // async method is resumed through this method, where we can watch it.
         SynchronizationContext.SetSynchronizationContext(new Context(this));
         if (TaskWaiters.TaskOf(state) is not { } method)
         {
@@ -96,7 +110,8 @@ internal sealed class WorkflowScheduler(StepFailures failures, Action<Exception>
             CancelSeenIn.Value = this;
         }
 
-        // No code throws these on purpose. A catch block for all exceptions would otherwise refund an order for a bug.
+        // No code throws these on purpose. We stop at once, because a catch block for all exceptions would otherwise
+        // refund an order because of a bug.
         if (exception is NullReferenceException or IndexOutOfRangeException or InvalidCastException)
         {
             stop(exception);

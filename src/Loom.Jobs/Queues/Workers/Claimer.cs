@@ -3,18 +3,37 @@ using static Loom.LowLevel.Conditions;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Turns jobs that the view proposes into claims, in one entry (J1). A claim whose response is lost needs no care here:
-/// the view finds a job of this worker that no handler holds, and the worker gives it back (J3).
+/// Claims jobs for one worker: it moves them from the ready to the running jobs, many in one transaction.
 /// </summary>
+/// <remarks>
+/// <para>All workers of a queue see the same ready jobs and compete for them, and what each sees may be stale. No
+/// leader hands jobs out. Instead a worker's <see cref="QueueView"/> only proposes jobs, and the store decides by the
+/// conditions of the claim:</para>
+/// <list type="bullet">
+/// <item>The job is unchanged since the view saw it. So only one worker wins it (rule J1).</item>
+/// <item>The queue's pause and limits are unchanged since the view counted the running jobs, and the job's slot of its
+/// concurrency key is free. So the limits hold over all workers (rule J8).</item>
+/// <item>The worker's own key still has the worker's lease. So other workers do not take the job over at once.</item>
+/// <item>No ancestor of the job is stopped (rule J13).</item>
+/// </list>
+/// <para>A claim whose response is lost needs no handling here. The view later finds a running job that names this
+/// worker and has no handler, and <see cref="JobLook"/> returns that job to the queue (rule J3).</para>
+/// </remarks>
 internal sealed class Claimer(WorkerParts worker)
 {
-    /// <summary>With their own operations, so many stay well below the default limit of a transaction.</summary>
+    /// <summary>
+    /// The maximum number of claims in one transaction. With their nested operations, so many stay well below the
+    /// default limit of a transaction.
+    /// </summary>
     public const int MostInEntry = 64;
 
     private readonly JobKeys keys = worker.Keys;
     private readonly byte[] ownKey = worker.Keys.WorkerKey(worker.Id);
 
-    /// <summary>The claims that this worker has won. The other jobs are back in the view, also after an exception.</summary>
+    /// <summary>
+    /// Tries to claim the proposed jobs, and returns those that this worker has won. It returns all others to the view,
+    /// also if it throws.
+    /// </summary>
     public async ValueTask<List<HeldJob>> TryAsync(TakenJobs taken, CancellationToken token)
     {
         List<HeldJob> won = new(taken.Jobs.Count);
@@ -27,7 +46,8 @@ internal sealed class Claimer(WorkerParts worker)
                 one.Job.Record.Begun(self.Name, worker.Id, one.Slot, now)
             );
 
-            // The caller's token has no part in this, so that a stop waits for the claims and gives them back.
+            // The caller's token does not cancel this write. A worker that stops must learn which jobs it has claimed,
+            // so that it can return them to the queue.
             TransactionResult result = await worker
                 .Store.TransactAsync(Claims(taken, begun, self.Lease.Id, now), null, CancellationToken.None)
                 .ConfigureAwait(false);
@@ -39,15 +59,22 @@ internal sealed class Claimer(WorkerParts worker)
                 await self.Lease.LoseAsync("its key has gone").ConfigureAwait(false);
             }
 
-            results =
-                !result.Succeeded ? []
-                : !result.WasConfirmedByRetry ? result.Results
-                : await Task.WhenAll(taken.Jobs.Select(one => FindAsync(one.Job.Id, result))).ConfigureAwait(false);
+            if (result is { Succeeded: true, WasConfirmedByRetry: true })
+            {
+                results = await Task.WhenAll(taken.Jobs.Select(one => FindAsync(one.Job.Id, result)))
+                    .ConfigureAwait(false);
+            }
+            else if (result.Succeeded)
+            {
+                results = result.Results;
+            }
+
             for (int i = 0; i < Math.Min(begun.Count, results.Count); i++)
             {
                 if (results[i] is TransactionResult { Succeeded: true })
                 {
-                    (StoredJob ready, long revision) = (taken.Jobs[i].Job, result.Revision.Number);
+                    StoredJob ready = taken.Jobs[i].Job;
+                    long revision = result.Revision.Number;
                     won.Add(
                         new HeldJob(
                             worker,
@@ -77,7 +104,10 @@ internal sealed class Claimer(WorkerParts worker)
         }
     }
 
-    /// <summary>An entry that was sent twice has no results (P2). The job says whether that entry has claimed it.</summary>
+    /// <summary>
+    /// Reads a job to find out whether the given transaction has claimed it. That is needed after a transaction was
+    /// sent twice, because the store does not keep the results of its parts (rule P2).
+    /// </summary>
     private async Task<TransactionResult> FindAsync(string id, TransactionResult entry)
     {
         KeyValue? pair = await worker
@@ -89,7 +119,10 @@ internal sealed class Claimer(WorkerParts worker)
         };
     }
 
-    /// <summary>A child never begins once an ancestor is stopped, even if that stop has not reached it yet. It is stopped instead (J13).</summary>
+    /// <summary>
+    /// Extends the claim of a child, so that it stops the child instead if an ancestor is stopped. So a child never
+    /// starts after that stop, even if the stop has not reached it yet (rule J13).
+    /// </summary>
     private Transaction UnlessStopped(Transaction claim, StoredJob child, DateTimeOffset now)
     {
         Compare[] noneIsStopped = [.. child.Record.StopKeys!.Split('\n').Select(key => Missing(key))];
@@ -105,7 +138,14 @@ internal sealed class Claimer(WorkerParts worker)
         );
     }
 
-    /// <summary>A pause, a new limit and each claim under a limit write a key of the control, and so refuse an older view (J8).</summary>
+    /// <summary>
+    /// Builds the transaction with all claims. Each claim is nested, and so succeeds or fails by itself.
+    /// </summary>
+    /// <remarks>
+    /// The whole transaction fails if a key of <see cref="JobKeys.Control"/> is newer than the view. A pause, a new
+    /// limit and each claim under a limit write such a key, so a worker never claims by an outdated count (rule J8). It
+    /// also fails if the worker's key has lost its lease, and then reads that key so that the caller can tell.
+    /// </remarks>
     private Transaction Claims(TakenJobs taken, List<JobRecord> begun, long lease, DateTimeOffset now)
     {
         List<Operation> claims = new(begun.Count + 1);

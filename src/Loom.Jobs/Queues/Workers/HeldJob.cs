@@ -6,35 +6,62 @@ using Loom.Store.Records;
 
 namespace Loom.Jobs;
 
-/// <summary>
-/// A claim from its beginning to its end. Others may change the job's record meanwhile, as a cancel does. So each way to
-/// end the claim is a function of the record, and one transaction under the condition that it is unchanged (J2).
-/// </summary>
+/// <summary>One worker's claim on one job, from the write that wins the job to the write that ends the claim.</summary>
+/// <remarks>
+/// <para>While a handler runs, the job can change under it. A caller may cancel the job or send it a signal, and
+/// another worker may take it over after a pause of this one. The response to a write may also be lost. Yet the job
+/// must end exactly once.</para>
+/// <para>So a way to end the claim is not a fixed record, but a function of the newest record (<see cref="RunEnd"/>).
+/// Its result is written under the condition that the record is unchanged. If that fails, the job is read again and the
+/// function runs again. These invariants follow:</para>
+/// <list type="bullet">
+/// <item>The write that ends the claim also moves the job's key out of the running jobs. So a second try is refused,
+/// and so is each later write under this claim (rule J2).</item>
+/// <item>A job that was stopped during the claim is never completed. It goes back to the queue to be undone
+/// (rule J2).</item>
+/// <item>The new record names the claim that has ended it. So after a lost response, this worker can tell its own write
+/// from another's (rule J2).</item>
+/// <item>The worker does not claim the job again until this object is disposed of. So the job never runs twice at once
+/// in one worker (rule J3).</item>
+/// </list>
+/// </remarks>
 internal sealed class HeldJob : IAsyncDisposable
 {
+    /// <summary>The empty transaction, for a caller that has no reads or writes of its own.</summary>
     public static readonly Transaction Nothing = new([], [], []);
 
     private readonly RenewedLease lease;
     private readonly long epoch;
     private readonly Lock gate = new();
 
-    // Never disposed of: a late word that the claim has ended must find it.
+    // This source is never disposed of, because the news that the claim has ended may arrive late and still cancels it.
     private readonly CancellationTokenSource cancelled = new();
     private readonly CancellationTokenRegistration leaseLost;
     private volatile StoredJob stored;
     private Phase phase;
+
+    /// <summary>
+    /// Whether the claim is known to have ended. If only <see cref="IsLost"/> is true, the worker has lost its lease,
+    /// but the store may still accept a write under the claim.
+    /// </summary>
     private bool isGone;
+
     private bool isDisposed;
     private long changedAt;
     private long endedAt;
 
-    /// <param name="worker">The holder.</param>
-    /// <param name="self">Its lease.</param>
-    /// <param name="job">As the claim has written it.</param>
-    /// <param name="waited">The record before that.</param>
+    /// <summary>Starts to track a claim that the store has just granted.</summary>
+    /// <param name="worker">The worker that holds the claim.</param>
+    /// <param name="self">The worker's lease at the time of the claim.</param>
+    /// <param name="job">The job as the claim has written it.</param>
+    /// <param name="waited">The job's record before the claim.</param>
     public HeldJob(WorkerParts worker, WorkerLease.Registration self, StoredJob job, JobRecord waited)
     {
-        (Worker, lease, epoch, stored, Record) = (worker, self.Lease, self.Epoch, job, job.Record);
+        Worker = worker;
+        lease = self.Lease;
+        epoch = self.Epoch;
+        stored = job;
+        Record = job.Record;
         changedAt = job.ModRevision;
         Waited = waited;
         leaseLost = lease.Lost.UnsafeRegister(static held => ((HeldJob)held!).NoteLost(isGone: false), this);
@@ -56,29 +83,36 @@ internal sealed class HeldJob : IAsyncDisposable
 
     public JobKeys Keys => Worker.Keys;
 
-    /// <summary>As it was claimed.</summary>
+    /// <summary>The job's record as the claim has written it. <see cref="Newest"/> has later changes too.</summary>
     public JobRecord Record { get; }
 
-    /// <summary>The record before the claim, which says what the job has waited for.</summary>
+    /// <summary>The job's record before the claim, which says what the job has waited for.</summary>
     public JobRecord Waited { get; }
 
-    /// <summary>How the holder has ended the claim, in the words of the metrics. Null: it has not.</summary>
+    /// <summary>
+    /// How this worker has ended the claim, as the value of the metrics' tag <c>outcome</c>. It is null until then.
+    /// </summary>
     public string? Outcome { get; private set; }
 
     public FencingToken Fence => field ??= new(epoch, new Revision(stored.CreateRevision), stored.Key);
 
-    /// <summary>The condition that this claim has not ended.</summary>
+    /// <summary>A condition that holds only while this claim has not ended.</summary>
     public Compare Stands => field ??= Conditions.CreateRevision(stored.Key) == stored.CreateRevision;
 
     public FencedStore Fenced => field ??= new(Store, Fence, lease.History, () => NoteLost(isGone: true));
 
-    /// <summary>The handler's token.</summary>
+    /// <summary>
+    /// The token that the handler gets. It is cancelled when the job is stopped or lost, runs out of time, or its
+    /// worker stops.
+    /// </summary>
     public CancellationToken Token => cancelled.Token;
 
-    /// <summary>Another worker may have the job by now.</summary>
+    /// <summary>
+    /// Whether this worker has lost its lease or the claim, so that another worker may have the job by now.
+    /// </summary>
     public bool IsLost { get; private set; }
 
-    /// <summary>The job was cancelled, or has passed its deadline, since this claim began.</summary>
+    /// <summary>Whether the job was cancelled, or has passed its deadline, since it was claimed.</summary>
     public bool IsStopped => stored.Record.EndsAs != Record.EndsAs;
 
     public bool HasEnded => phase == Phase.Ended;
@@ -86,39 +120,58 @@ internal sealed class HeldJob : IAsyncDisposable
     /// <summary>The last revision at which the job or its journal is known to have changed.</summary>
     public long ChangedAt => Volatile.Read(ref changedAt);
 
-    /// <summary>Hears of such a change. It must not block. Null: a stop cancels the token at once.</summary>
+    /// <summary>
+    /// Called when the job or its journal has changed, and must not block. Only a workflow sets it. While it is null, a
+    /// stop of the job cancels <see cref="Token"/> at once.
+    /// </summary>
     public Action? Changed { get; set; }
 
-    /// <summary>Hears of progress, which shows that the job does not kill its worker at once (J4).</summary>
+    /// <summary>
+    /// Called when the job has saved a progress or written to its journal, which shows that it does not kill its worker
+    /// at once (rule J4).
+    /// </summary>
     public Action? Progressed { get; set; }
 
-    // What this claim may have written. They are set before the write, because its response may be lost.
+    // Whether this claim may have written to the journal, or saved a progress. Each flag is set before the write,
+    // because its response may be lost.
     public bool WroteSteps { get; set; }
 
     public bool WroteProgress { get; set; }
 
-    /// <summary>Whether this claim has taken the job further. An attempt that fails after that counts as the first.</summary>
+    /// <summary>
+    /// Whether this claim has finished a call of the workflow or saved a new progress. An attempt that fails after that
+    /// counts as the first.
+    /// </summary>
     public bool HasProgressed { get; set; }
 
-    /// <summary>The record with the changes that others have made since the claim.</summary>
+    /// <summary>The job's record with the changes that other processes have made since the claim.</summary>
     public JobRecord Newest => stored.Record;
 
     public long SignalsSent => Newest.Signals;
 
-    /// <summary>The <see cref="JobRecord.StopKeys"/> of a child that is called now. One that cleans up has none.</summary>
+    /// <summary>
+    /// The <see cref="JobRecord.StopKeys"/> for a child that is called now. It is null if this job is already stopped,
+    /// because a child that cleans up must be able to run.
+    /// </summary>
     public string? StopKeysOfChildren =>
         Record.EndsAs is null ? $"{Record.StopKeys}\n{Keys.StopKeyOf(Record)}".TrimStart('\n') : null;
 
-    /// <summary>Reads that see the claim, and each change that the holder has heard of.</summary>
+    /// <summary>A reader that sees at least the claim, and each change that this worker has learned of.</summary>
     public JobReads Reads => new(JobReads.RunnerOf(Store, ReadConsistency.AtLeast(new(ChangedAt))), Keys);
 
-    /// <summary>A hash that is the same in each run of the job, also after a restore.</summary>
+    /// <summary>
+    /// Returns a hash of the job's identity and <paramref name="part"/>. It is the same in each attempt and replay,
+    /// also after a restore from a backup, and changes when the job restarts from the top.
+    /// </summary>
     public byte[] HashOf(string part) =>
         SHA256.HashData(KeyText.Bytes($"{Record.Nonce} {Record.Restarts} {Id}\t{part}"));
 
     public string IdempotencyKeyOf(string part) => Convert.ToHexStringLower(HashOf(part), 0, 16);
 
-    /// <summary>The job as it is at a revision. Null: it is neither ready nor running.</summary>
+    /// <summary>
+    /// Takes note of the job as it is at a revision, and reacts if it was stopped or the claim is gone. Older news is
+    /// ignored. <paramref name="job"/> may be null if the job is neither ready nor running.
+    /// </summary>
     public void See(StoredJob? job, long revision)
     {
         lock (gate)
@@ -135,9 +188,11 @@ internal sealed class HeldJob : IAsyncDisposable
             }
 
             bool stops = job.Record.EndsAs != stored.Record.EndsAs;
-            (stored, changedAt) = (job, revision);
+            stored = job;
+            changedAt = revision;
 
-            // A workflow's run cancels its steps sooner where it can.
+            // A workflow gets time to drain, because some of its steps must finish. WorkflowRun cancels the other steps
+            // sooner.
             if (stops)
             {
                 Cancel(Changed is null ? TimeSpan.Zero : Worker.Options.DrainTimeout);
@@ -147,7 +202,9 @@ internal sealed class HeldJob : IAsyncDisposable
         Changed?.Invoke();
     }
 
-    /// <summary>Cancels the handler's token. Its callbacks run on another thread.</summary>
+    /// <summary>
+    /// Cancels the handler's token after a delay, which may be zero. The token's callbacks run on another thread.
+    /// </summary>
     public void Cancel(TimeSpan after)
     {
         if (after > TimeSpan.Zero)
@@ -160,10 +217,15 @@ internal sealed class HeldJob : IAsyncDisposable
         }
     }
 
-    /// <summary>For a test: the worker forgets the job without a write, as if it had died and another one had come.</summary>
+    /// <summary>
+    /// Drops the claim without a write, so that a test can simulate the death of the worker and a takeover.
+    /// </summary>
     public void Drop() => NoteLost(isGone: true);
 
-    /// <summary>Reads the job, after a write was refused or its response was lost.</summary>
+    /// <summary>
+    /// Reads the job and <paramref name="more"/> linearizably, and takes note of what has changed. Call it after a
+    /// write was refused or its response was lost.
+    /// </summary>
     public async ValueTask<(StoredJob? Job, OperationResult[] More)> ReadAsync(
         Operation[] more,
         CancellationToken token
@@ -177,7 +239,7 @@ internal sealed class HeldJob : IAsyncDisposable
         return (job, results);
     }
 
-    /// <summary>Repeats a read through a change of leader.</summary>
+    /// <summary>Runs a read, and retries it after transient errors such as a change of leader.</summary>
     public async ValueTask RepeatAsync(Func<ValueTask> read) =>
         await IdempotentRetry
             .RunAsync(
@@ -191,6 +253,7 @@ internal sealed class HeldJob : IAsyncDisposable
             )
             .ConfigureAwait(false);
 
+    /// <summary>Throws if the claim is known to have ended. It does not ask the store.</summary>
     /// <exception cref="FenceLostException">The claim has ended.</exception>
     public void RequireStanding()
     {
@@ -200,12 +263,20 @@ internal sealed class HeldJob : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends the caller's transaction together with writes of the job. A try without a response is repeated.</summary>
-    /// <param name="guards">They hold only once, and only while the claim stands.</param>
-    /// <param name="writes">The job's own.</param>
-    /// <param name="own">The caller's writes. Its conditions protect what the caller has read.</param>
-    /// <param name="token">Stops the waiting, not the write.</param>
-    /// <returns>The caller's result, or null if a guard may have failed. And whether an earlier try may have been applied.</returns>
+    /// <summary>
+    /// Sends writes of the job and the caller's own transaction as one transaction. It retries if no response comes.
+    /// </summary>
+    /// <param name="guards">
+    /// The conditions of the job's writes. They must hold only while the claim exists, and no longer once the writes
+    /// are applied. That makes the retry safe.
+    /// </param>
+    /// <param name="writes">The writes of the job.</param>
+    /// <param name="own">The caller's writes, with the conditions that protect what the caller has read.</param>
+    /// <param name="token">Cancels the wait. A write that was already sent may still be applied.</param>
+    /// <returns>
+    /// The result, which has not succeeded if a condition of the caller has failed, and is null if a guard may have
+    /// failed. <c>InDoubt</c> says whether an earlier try may have been applied.
+    /// </returns>
     public async ValueTask<(TransactionResult? Result, bool InDoubt)> SendAsync(
         Compare[] guards,
         IReadOnlyList<Operation> writes,
@@ -217,7 +288,8 @@ internal sealed class HeldJob : IAsyncDisposable
         own.History?.ThrowIfEnded();
         bool isShared = own is { Compares: [], Success: [], Turn: null };
 
-        // If the transaction fails, this tells a guard that has failed from a read of the caller that has changed.
+        // If the transaction fails, this branch checks the guards alone. So we can tell a failed guard from a change of
+        // something that the caller has read.
         Operation[] otherwise = own.Compares.Count == 0 ? [] : [new NestedOperation(new(guards, [], []))];
         Transaction whole = isShared
             ? new(guards, writes, []) { History = lease.History }
@@ -239,8 +311,9 @@ internal sealed class HeldJob : IAsyncDisposable
         catch (OutcomeUnknownException doubt)
             when (doubt.InnerException is LoomException { Code: LoomErrorCode.LeaseNotFound } refusal)
         {
-            // The store looks at a put's lease only after the guards have held, and they hold only once. So no earlier try
-            // was applied. One that is still on its way names the same lease, and will be refused too.
+            // The store checks a put's lease only after the guards have held, and they hold only once. So no earlier
+            // try was applied, and the outcome is known. A try that is still in flight names the same lease, and will
+            // be refused too.
             ExceptionDispatchInfo.Throw(refusal);
             throw;
         }
@@ -254,21 +327,36 @@ internal sealed class HeldJob : IAsyncDisposable
         }
     }
 
-    /// <summary>The pause before a call that is safe to repeat is retried, or null if the error lasts or the claim is lost.</summary>
+    /// <summary>
+    /// Returns the pause before an idempotent call is retried, or null if the error is permanent or the worker has lost
+    /// its lease.
+    /// </summary>
     public TimeSpan? PauseBeforeRetry(LoomException error) =>
         error.MayRetryIfIdempotent && lease.Lives ? IdempotentRetry.Pause : null;
 
-    /// <summary>Ends the claim, together with the caller's transaction. If a read of the caller has changed, the claim stands.</summary>
+    /// <summary>Ends the claim in the given way, together with the caller's own transaction.</summary>
+    /// <returns>
+    /// The result of the write. If something that the caller has read has changed, it has not succeeded, and the worker
+    /// still holds the job.
+    /// </returns>
+    /// <exception cref="FenceLostException">
+    /// The claim is gone, or the job was stopped and so cannot be completed.
+    /// </exception>
+    /// <exception cref="SignalArrivedException">
+    /// A signal has arrived that the workflow must see before it completes.
+    /// </exception>
     public async ValueTask<TransactionResult> EndAsync(RunEnd end, Transaction own, CancellationToken token)
     {
         lock (gate)
         {
-            phase =
-                phase == Phase.Held
-                    ? Phase.Ending
-                    : throw new InvalidOperationException(
-                        $"The job {Id} was already completed, failed, postponed or given back. Nothing was written."
-                    );
+            if (phase != Phase.Held)
+            {
+                throw new InvalidOperationException(
+                    $"The job {Id} was already completed, failed, postponed or given back. Nothing was written."
+                );
+            }
+
+            phase = Phase.Ending;
         }
 
         (TransactionResult? Result, JobRecord? Record) written = default;
@@ -281,7 +369,8 @@ internal sealed class HeldJob : IAsyncDisposable
             lock (gate)
             {
                 bool hasEnded = written.Result is { Succeeded: true };
-                (Outcome, endedAt) = hasEnded ? (end.Outcome, written.Result!.Revision.Number) : (null, 0);
+                Outcome = hasEnded ? end.Outcome : null;
+                endedAt = hasEnded ? written.Result!.Revision.Number : 0;
                 phase = phase == Phase.Ending && !hasEnded ? Phase.Held : Phase.Ended;
                 CancelIfLost();
             }
@@ -296,7 +385,10 @@ internal sealed class HeldJob : IAsyncDisposable
         return written.Result!;
     }
 
-    /// <summary>Gives the job back unless the claim has ended. If that fails, the worker's upkeep does it (J3).</summary>
+    /// <summary>
+    /// Returns the job to its queue, unless the claim has ended. If that write fails, <see cref="JobLook"/> returns the
+    /// job later (rule J3).
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         try
@@ -316,27 +408,33 @@ internal sealed class HeldJob : IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Writes the end of the claim, and starts over with the newest record each time that another process has changed
+    /// the job.
+    /// </summary>
     private async ValueTask<(TransactionResult, JobRecord)> WriteAsync(
         RunEnd end,
         Transaction own,
         CancellationToken token
     )
     {
-        int lostKeepers = 0;
+        int lostLeases = 0;
         for (bool wasInDoubt = false; ; )
         {
-            (StoredJob known, DateTimeOffset now) = (stored, Store.Time.GetUtcNow());
+            StoredJob known = stored;
+            DateTimeOffset now = Store.Time.GetUtcNow();
             JobRecord next = Next(known, end, now);
-            LeaseId keeper = LeaseId.None;
+            LeaseId retention = LeaseId.None;
             try
             {
-                keeper = next is { State: JobState.Done, ExpiresAt: null }
-                    ? await KeeperAsync(lostKeepers, token).ConfigureAwait(false)
+                retention = next is { State: JobState.Done, ExpiresAt: null }
+                    ? await RetentionLeaseAsync(lostLeases, token).ConfigureAwait(false)
                     : LeaseId.None;
-                List<Operation> writes = JobWrites.Move(Keys, Id, known, next, now, keeper.Number);
+                List<Operation> writes = JobWrites.Move(Keys, Id, known, next, now, retention.Number);
                 writes.AddRange(end.Writes?.Invoke(next) ?? []);
 
-                // The fence shows a replica that this is a worker's write, whose enqueues may use the reserve (J5).
+                // The caller's writes may enqueue jobs. The condition on the claim shows the replica that a worker
+                // sends them, so they may use the reserved part of the quota (rule J5).
                 Compare[] guards = own.Success.Count == 0 ? [known.Unchanged] : [Stands, known.Unchanged];
                 (TransactionResult? result, bool inDoubt) = await SendAsync(guards, writes, own, token)
                     .ConfigureAwait(false);
@@ -348,26 +446,33 @@ internal sealed class HeldJob : IAsyncDisposable
             }
             catch (LoomException refusal)
                 when (refusal.Code == LoomErrorCode.LeaseNotFound
-                    && keeper != LeaseId.None
-                    && ++lostKeepers < SharedLeases.MaxTries
+                    && retention != LeaseId.None
+                    && ++lostLeases < SharedLeases.MaxTries
                 )
             {
-                SharedLeases.Forget(Store, keeper);
+                SharedLeases.Forget(Store, retention);
             }
         }
     }
 
-    /// <summary>The lease for a job that is done. Its grant is repeated, as the completion itself is.</summary>
-    private ValueTask<LeaseId> KeeperAsync(int lostKeepers, CancellationToken token) =>
+    /// <summary>
+    /// Returns a shared lease that deletes the record of a completed job after its retention. The grant is retried
+    /// after transient errors, as the completion itself is.
+    /// </summary>
+    private ValueTask<LeaseId> RetentionLeaseAsync(int lostLeases, CancellationToken token) =>
         Retries.RunAsync(
             () =>
                 SharedLeases
-                    .For(Store, lostKeepers)
+                    .For(Store, lostLeases)
                     .TakeAsync(Store, Keys.Done.Text(""), Worker.Options.DoneRetention, LeaseTraits.Reserved, token),
             (error, _) => PauseBeforeRetry(error),
             token
         );
 
+    /// <summary>
+    /// Returns the record that ends the claim, computed from the newest known record. If the job was stopped during the
+    /// claim, a completion throws, and any other end returns the job to the queue.
+    /// </summary>
     private JobRecord Next(StoredJob known, RunEnd end, DateTimeOffset now)
     {
         if (known.Record.EndsAs != Record.EndsAs)
@@ -391,11 +496,19 @@ internal sealed class HeldJob : IAsyncDisposable
             now
         );
 
-        // A signal has come that the handler has not seen (J11).
+        // The record may have changed since the workflow read its journal, for example by a signal. The job must then
+        // run again at once, and not wait (rule J11).
         return Worker.Kept(known.ModRevision > end.Seen ? next.Woken(now) : next, now);
     }
 
-    /// <summary>Null: the claim stands. The record of a job names the claim that has ended by its own write.</summary>
+    /// <summary>
+    /// Reads the job after a guard may have failed, to find out whether an earlier try of this worker has ended the
+    /// claim. The job's record names the claim that has ended it.
+    /// </summary>
+    /// <returns>
+    /// A successful result if an earlier try was applied, or null if the claim still exists and the caller must try
+    /// again.
+    /// </returns>
     private async ValueTask<TransactionResult?> FindOwnAsync(bool inDoubt, CancellationToken token)
     {
         StoredJob? job;
@@ -418,7 +531,7 @@ internal sealed class HeldJob : IAsyncDisposable
             };
         }
 
-        // The record of this job may be gone, and its key used again.
+        // The job was deleted or replaced meanwhile, so nothing tells whether our write was applied.
         if (inDoubt && job?.Record.Nonce != Record.Nonce)
         {
             throw IdempotentRetry.Unknown(null);
@@ -435,12 +548,16 @@ internal sealed class HeldJob : IAsyncDisposable
     {
         lock (gate)
         {
-            (IsLost, this.isGone) = (true, this.isGone || isGone);
+            IsLost = true;
+            this.isGone |= isGone;
             CancelIfLost();
         }
     }
 
-    /// <summary>Not while the holder ends the job: its own write ends the claim, and must not cancel its own call.</summary>
+    /// <summary>
+    /// Cancels the handler's token if the claim is lost, except while this worker is ending the claim. Its own write
+    /// makes the claim disappear, and that must not cancel the call which waits for that write.
+    /// </summary>
     private void CancelIfLost()
     {
         if (IsLost && phase == Phase.Held)
@@ -450,5 +567,8 @@ internal sealed class HeldJob : IAsyncDisposable
     }
 }
 
-/// <summary>A signal has come while the workflow returned. The job is given back, and its next run decides with that signal.</summary>
+/// <summary>
+/// Thrown if a signal arrives between the return of a workflow and the completion of its job. The job goes back to the
+/// queue, so that its next run can take the signal into account.
+/// </summary>
 internal sealed class SignalArrivedException : Exception;

@@ -4,18 +4,25 @@ using Loom.Store.Locks;
 namespace Loom.Jobs;
 
 /// <summary>
-/// The wait of one loop for its next work. The loop takes the tracker's current state, then reads, then waits. So it
-/// misses no change.
+/// Lets one loop sleep until something changes or a time has come, and tells a test's clock how long that loop is idle.
 /// </summary>
+/// <remarks>
+/// The loop must first take the tracker's current state, then look for work, and then wait with that state. A change in
+/// between ends the wait at once, so the loop misses none.
+/// </remarks>
 internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
 {
-    // Timers count elapsed time. A wall clock that is set forward is noticed after this long. A test's clock has no such jumps.
-    private readonly TimeSpan longestSleep = time is IBrakedClock ? TimeSpan.FromDays(40) : TimeSpan.FromSeconds(30);
+    // Timers count elapsed time, so they do not notice if the date is set forward. Waking up after this time does. A
+    // test's clock makes no such jumps.
+    private readonly TimeSpan maxSleep = time is IBrakedClock ? TimeSpan.FromDays(40) : TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(1);
 
     private volatile Sleep? sleeping;
 
-    /// <summary>For a test's clock: the loop has no work before this time. The past: it has work, or may have.</summary>
+    /// <summary>
+    /// Returns the time before which the loop has no work, for a test's clock. It returns a time in the past if the
+    /// loop has work, or may have.
+    /// </summary>
     public DateTimeOffset IdleUntil()
     {
         if (sleeping is not { } sleep || !sleep.Seen.Equals(changes.CurrentState))
@@ -23,7 +30,8 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
             return DateTimeOffset.MinValue;
         }
 
-        // Its timer is up to a millisecond later, and that clock does not move while the loop has work.
+        // The loop's timer is up to a millisecond later than its due time, and a test's clock does not move while the
+        // loop has work. So wake the loop here.
         if (sleep.Until <= time.GetUtcNow())
         {
             changes.TryAdvance();
@@ -32,7 +40,10 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
         return sleep.Until ?? DateTimeOffset.MaxValue;
     }
 
-    /// <summary>Returns at a change after <paramref name="seen"/>, at the given time of the wall clock, or earlier.</summary>
+    /// <summary>
+    /// Waits until the tracker has changed since <paramref name="seen"/>, or until the date <paramref name="until"/> if
+    /// there is one. It may return earlier.
+    /// </summary>
     public async Task UntilAsync(AsyncStateTracker.Token seen, DateTimeOffset? until, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();
@@ -61,9 +72,9 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
             return;
         }
 
-        // Timers drop fractions of a millisecond, and would fire just before the moment.
+        // Round up, because timers drop fractions of a millisecond, and would fire just too early.
         TimeSpan sleep = TimeSpan.FromMilliseconds(
-            Math.Ceiling(Math.Min((moment - before).TotalMilliseconds, longestSleep.TotalMilliseconds))
+            Math.Ceiling(Math.Min((moment - before).TotalMilliseconds, maxSleep.TotalMilliseconds))
         );
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(token);
         Task wait = changes.WaitNextAsync(seen, ended.Token).AsTask().WaitAsync(sleep, time, ended.Token);
@@ -76,7 +87,7 @@ internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
 
         await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // After a timeout the tracker still holds the waiter.
+        // After a timeout the tracker still holds our waiter. The cancel removes it.
         ended.Cancel();
         token.ThrowIfCancellationRequested();
     }

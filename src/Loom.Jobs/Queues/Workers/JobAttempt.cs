@@ -5,9 +5,17 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Jobs;
 
 /// <summary>
-/// One run of a handler, with its time limit and its span in the trace of the enqueue. It ends the claim as the handler
-/// ended. The claim stands until then, also after a cancel or the time limit. So the job keeps its place in each limit (J3).
+/// Runs the handler of a claimed job once, with its time limit and its span in the trace of the enqueue. It then ends
+/// the claim according to how the handler has ended.
 /// </summary>
+/// <remarks>
+/// <para>A handler can end in many ways, and only some are the job's fault. <see cref="EndOf"/> decides: a return
+/// completes the job, and an exception fails the attempt. But a bug in a workflow or unreadable data parks the job, and
+/// an exception after a stop of the worker or of the job uses no attempt.</para>
+/// <para>The claim lasts until the handler has returned, even after a cancel or the time limit. So the job keeps its
+/// place in each limit, and never runs beside its own next attempt (rule J3). Only a process that is about to exit
+/// abandons a handler.</para>
+/// </remarks>
 internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 {
     private readonly JobContext job = new(held, stop.Begun);
@@ -17,8 +25,9 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
     private ILogger Log => held.Worker.Log;
 
-    /// <param name="handler">Does the job.</param>
-    /// <param name="returned">Called when the handler has, before the claim ends.</param>
+    /// <summary>Runs the handler, ends the claim, and disposes of it.</summary>
+    /// <param name="handler">The application's code for the job.</param>
+    /// <param name="returned">Called when the handler has returned or thrown, before the claim ends.</param>
     public async Task RunAsync(Func<JobContext, CancellationToken, Task> handler, Action returned)
     {
         await using (held.ConfigureAwait(false))
@@ -26,7 +35,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             stop.Begun.ThrowIfCancellationRequested();
             if (held.Record is { EndsAs: not null, HasSteps: false })
             {
-                // It was stopped before it began. Giving it back ends it.
+                // The job was stopped before it started, and has nothing to undo. Returning it to the queue ends it.
                 returned();
                 await EndAsync(RunEnd.GivenBack).ConfigureAwait(false);
                 return;
@@ -43,6 +52,9 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         }
     }
 
+    /// <summary>
+    /// Loads the job's data and runs the handler. Returns the exception that either has thrown, or null.
+    /// </summary>
     private async Task<Exception?> CatchAsync(Func<JobContext, CancellationToken, Task> handler)
     {
         using Activity? span = StartSpan();
@@ -51,7 +63,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             held
         );
 
-        // The timer is set first: a test moves its clock as soon as the handler has begun.
+        // Set the timer first, because a test may move its clock as soon as the handler has started.
         using ITimer? timer = limit is { } time
             ? held.Store.Time.CreateTimer(_ => NoteOverTime(), null, time, Timeout.InfiniteTimeSpan)
             : null;
@@ -60,7 +72,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             await job.LoadAsync().ConfigureAwait(false);
             isLoaded = true;
 
-            // On another thread, so that a handler that blocks can be abandoned too.
+            // If the handler may have to be abandoned, run it on another thread, because it may block.
             Task running = stop.Abandoned.CanBeCanceled
                 ? Task.Run(() => handler(job, held.Token), CancellationToken.None)
                 : handler(job, held.Token);
@@ -88,6 +100,10 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         held.Cancel(TimeSpan.Zero);
     }
 
+    /// <summary>
+    /// Waits until the handler ends or is abandoned. It logs a warning if the handler ignores its cancelled token for
+    /// longer than the drain timeout.
+    /// </summary>
     private async Task WaitAsync(Task running)
     {
         await running.WaitAsync(held.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -102,6 +118,9 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         await running.WaitAsync(stop.Abandoned).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Ends the claim after the handler has ended. If that write can never succeed, it ends the claim in another way.
+    /// </summary>
     private async Task SettleAsync(Exception? exception)
     {
         try
@@ -112,22 +131,23 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             }
             catch (LoomException refusal) when (SharedEntries.IsTooLarge(refusal))
             {
-                // No request can hold the result. Given back, the job would run for ever.
+                // No request can hold the result. If we returned the job to the queue, it would run again for ever.
                 await EndAsync(NotStored(refusal)).ConfigureAwait(false);
             }
             catch (Exception thrown) when (job.Workflow?.End?.Commit is not null && IsOwnFault(thrown))
             {
-                await EndAsync(Left(WorkflowFaults.Threw(thrown))).ConfigureAwait(false);
+                await EndAsync(Park(WorkflowFaults.Threw(thrown))).ConfigureAwait(false);
             }
             catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
             {
-                // This worker's user may not write to the queue of the job's parent. Another one's may.
-                await EndAsync(Left(refusal)).ConfigureAwait(false);
+                // This worker's user may not write to the queue of the job's parent, but the user of another worker
+                // may.
+                await EndAsync(Park(refusal)).ConfigureAwait(false);
             }
         }
         catch (SignalArrivedException)
         {
-            // Disposing of the claim gives the job back.
+            // Disposing of the claim returns the job to the queue, and its next run sees the signal.
         }
         catch (FenceLostException)
         {
@@ -136,15 +156,19 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         catch (Exception refusal)
             when (refusal is LoomException or (InvalidOperationException and not ObjectDisposedException))
         {
-            // InvalidOperationException: the handler has not awaited its own call to end the job. The fence decides.
+            // An InvalidOperationException means that the handler has not awaited its own call to end the job. The
+            // store lets only one of the writes end the claim.
             Log.JobEndNotSaved(held.Id, held.Keys.Queue, refusal.Message);
 
-            // Given back, the job is due at once. Without a pause it would run again and again.
+            // The job is due as soon as it is back in the queue. Without a pause, it would run in a tight loop.
             await Task.Delay(IdempotentRetry.AfterRefusal, stop.Begun).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Whether the writes of a completion have failed for a reason that the next run would meet again.</summary>
+    /// <summary>
+    /// Returns whether the workflow's own writes at its completion have failed for a reason that the next run would
+    /// meet again.
+    /// </summary>
     private static bool IsOwnFault(Exception thrown) =>
         thrown is LoomException refusal
             ? refusal is { Outcome: WriteOutcome.NotApplied, MayRetryIfIdempotent: false } and not FenceLostException
@@ -156,7 +180,11 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             ? Task.CompletedTask
             : job.CommitAsync(end.Commit, (own, ct) => held.EndAsync(end, own, ct), CancellationToken.None);
 
-    /// <summary>Null: the claim has ended, or the job is given back.</summary>
+    /// <summary>Decides how the claim ends, given the handler's exception or null.</summary>
+    /// <returns>
+    /// The end to write. It is null if the claim has already ended, or if the job just goes back to the queue when the
+    /// claim is disposed of.
+    /// </returns>
     private RunEnd? EndOf(Exception? exception)
     {
         if (held.HasEnded)
@@ -174,8 +202,12 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             return end;
         }
 
-        // A middleware may have swallowed the exception, or skipped the workflow.
-        exception = isOverTime ? exception : job.Workflow?.Failure ?? exception;
+        // A middleware may have swallowed the workflow's exception, or skipped the workflow.
+        if (!isOverTime)
+        {
+            exception = job.Workflow?.Failure ?? exception;
+        }
+
         if (exception is null && (job.Workflow is not null || held.Record.HasSteps))
         {
             exception = WorkflowFaults.NoWorkflow();
@@ -193,7 +225,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
         if (JobValues.IsForOtherVersion(exception) || exception is WorkflowFaultException)
         {
-            return Left(exception!);
+            return Park(exception!);
         }
 
         if (held.IsLost || held.IsStopped)
@@ -204,7 +236,8 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
         if (stop.Begun.IsCancellationRequested)
         {
-            // Client libraries wrap a cancellation, and the services of a handler may have stopped first.
+            // No exception counts as a failure now. Client libraries wrap a cancellation in their own exceptions, and
+            // the services of the handler may have stopped first.
             Log.JobGivenBack(exception is OperationCanceledException ? null : exception, held.Id, held.Keys.Queue);
             return null;
         }
@@ -216,15 +249,19 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             : Failed(exception);
     }
 
+    /// <summary>
+    /// Returns the end of a job whose result cannot be stored. A workflow is parked, and any other job is dead.
+    /// </summary>
     private RunEnd NotStored(Exception refusal)
     {
         string error = $"The job's result {JobValues.WhyNotStored(refusal)}";
         return job.Workflow is null
             ? RunEnd.PutAside($"{error} Mend the cause and retry the job.", hasUndo: false)
-            : Left(new WorkflowFaultException(error));
+            : Park(new WorkflowFaultException(error));
     }
 
-    private RunEnd Left(Exception exception)
+    /// <summary>Returns the end that parks the job, and makes sure that this worker does not claim it again.</summary>
+    private RunEnd Park(Exception exception)
     {
         Log.JobParked(held.Id, held.Keys.Queue, exception.Message);
         held.Worker.View.NoteUnreadable(held.Id, held.Record);
@@ -249,7 +286,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             return null;
         }
 
-        // Without a parent of its own, the span must not become a child of whatever has started the worker.
+        // If the enqueue had no trace, the span must not become a child of the activity that has started the worker.
         Activity.Current = null;
         _ = ActivityContext.TryParse(held.Record.Trace, null, isRemote: true, out ActivityContext parent);
         return StoreTelemetry

@@ -3,27 +3,47 @@ using static Loom.LowLevel.Conditions;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Does for one job what no holder does: it wakes the job, releases it, ends it at its deadline, takes it from a dead
-/// worker, or forgets it. Each write has the conditions under which it is right, so any worker may send it (J6).
+/// Makes the changes to a job that no handler makes. It wakes the job, moves it to the ready jobs when it is due, stops
+/// it at its deadline, takes it from a dead worker, or deletes it after its retention.
 /// </summary>
+/// <remarks>
+/// <para>No single process is responsible for these changes, because its death would leave jobs waiting for ever.
+/// Instead every worker reacts to the same timers, wake keys and deaths of workers. It reads the job from its replica,
+/// works out what must follow, and writes that (rule J6). This is safe for two reasons:</para>
+/// <list type="bullet">
+/// <item>Each write has the condition that the job is unchanged, and a takeover also that the dead worker's key is
+/// missing. So it does not matter how many workers send the write, or how stale their read is.</item>
+/// <item>A timer or a wake key is deleted in the transaction that acts on it. So a worker that dies in between loses
+/// nothing.</item>
+/// </list>
+/// </remarks>
 internal sealed class JobLook(WorkerParts worker)
 {
-    // A job with more old timers than one transaction takes gets a further look.
-    private const int MostTimers = 8;
+    // How many timers of one job a transaction deletes. A job with more old timers is checked several times.
+    private const int MaxTimers = 8;
 
+    /// <summary>
+    /// If a job has run this long and made progress, earlier deaths of its workers no longer count against it
+    /// (rule J4).
+    /// </summary>
     private static readonly TimeSpan ClearsSuspicionAfter = TimeSpan.FromHours(1);
 
     private readonly JobKeys keys = worker.Keys;
     private readonly JobReads local = new(JobReads.RunnerOf(worker.Store, ReadConsistency.Local), worker.Keys);
 
-    /// <summary>Ends when nothing is left to do. The response to a write comes when this replica has its cause too.</summary>
+    /// <summary>
+    /// Checks one job, and writes what must follow. If the job has changed meanwhile, it reads the job again. That read
+    /// sees the change, because a write returns only when this replica has applied everything before it.
+    /// </summary>
     /// <param name="id">The job's id.</param>
-    /// <param name="timers">Its timers that are due. They may be of an earlier job with this id.</param>
-    /// <param name="now">The date at which they were.</param>
-    /// <param name="stop">Stops the waiting.</param>
+    /// <param name="timers">
+    /// The keys of the job's timers that are due. They may be left over from an earlier job with this id.
+    /// </param>
+    /// <param name="now">The date at which the timers were found to be due.</param>
+    /// <param name="stop">Cancels the wait.</param>
     public async Task RunAsync(string id, ReadOnlyMemory<byte>[] timers, DateTimeOffset now, CancellationToken stop)
     {
-        foreach (ReadOnlyMemory<byte>[] some in timers.Chunk(MostTimers).DefaultIfEmpty([]))
+        foreach (ReadOnlyMemory<byte>[] some in timers.Chunk(MaxTimers).DefaultIfEmpty([]))
         {
             while (
                 !await TryAsync(id, [keys.WakesOf(id), .. some.Select(key => KeyRange.Single(key))], now, stop)
@@ -33,8 +53,8 @@ internal sealed class JobLook(WorkerParts worker)
     }
 
     /// <summary>
-    /// Releases delayed jobs that enter an order, in the order of their timers. Each entry waits for the one before it.
-    /// So no job passes an earlier one, whichever worker is faster (J7).
+    /// Moves delayed jobs that have an order key to the ready jobs, in the order of their timers. Each transaction
+    /// waits for the one before it, so no job overtakes an earlier one, whichever worker is faster (rule J7).
     /// </summary>
     public async Task EnterOrdersAsync(IEnumerable<string> ids, DateTimeOffset now, CancellationToken stop)
     {
@@ -65,16 +85,19 @@ internal sealed class JobLook(WorkerParts worker)
             .ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Sends the transactions as one. If that is too large, it sends the two halves one after the other.
+    /// </summary>
     private async Task InTurnAsync(Transaction[] writes, CancellationToken stop)
     {
+        if (writes.Length == 0)
+        {
+            return;
+        }
+
         try
         {
-            _ =
-                writes.Length == 0
-                    ? null
-                    : await worker
-                        .Store.TransactAsync(SharedEntries.Together(writes), null, stop)
-                        .ConfigureAwait(false);
+            await worker.Store.TransactAsync(SharedEntries.Together(writes), null, stop).ConfigureAwait(false);
         }
         catch (LoomException refusal) when (writes.Length > 1 && SharedEntries.IsTooLarge(refusal))
         {
@@ -83,7 +106,14 @@ internal sealed class JobLook(WorkerParts worker)
         }
     }
 
-    /// <summary>The job is read with its wakes and timers, so it is at least as new as those that are deleted for it.</summary>
+    /// <summary>
+    /// Reads a job once, and writes what must follow. Returns false if that write has failed, so that the caller must
+    /// try again.
+    /// </summary>
+    /// <remarks>
+    /// <paramref name="causes"/> has the range of the job's wake keys first, and then its timers. They are read at the
+    /// same revision as the job, so the job is at least as new as the keys that are deleted for it.
+    /// </remarks>
     private async Task<bool> TryAsync(string id, KeyRange[] causes, DateTimeOffset now, CancellationToken stop)
     {
         (StoredJob? job, OperationResult[] counts, _) = await local
@@ -93,7 +123,7 @@ internal sealed class JobLook(WorkerParts worker)
         bool isWoken = ((RangeResult)counts[0]).TotalCount > 0 && !runs;
         if (isWoken && job?.Record is { IsOpen: true, EndsAs: not null, HasSteps: true, WaitsFor: null })
         {
-            // Before its wake key goes, so that another worker repeats this if it fails.
+            // Stop the children before the wake key is deleted, so that another worker repeats this if we fail.
             await worker.Queue.StopChildrenAsync(id, job.Record, stop).ConfigureAwait(false);
         }
 
@@ -107,9 +137,11 @@ internal sealed class JobLook(WorkerParts worker)
         JobRecord? next = job is null ? null : worker.Kept(isWoken ? job.Record.Woken(now) : job.Record, now);
         if (runs && await IsAbandonedAsync(job!, stop).ConfigureAwait(false))
         {
-            conditions.AddRange(
-                job!.Record.WorkerId == worker.Id ? [] : [Missing(keys.WorkerKey(job.Record.WorkerId))]
-            );
+            if (job!.Record.WorkerId != worker.Id)
+            {
+                conditions.Add(Missing(keys.WorkerKey(job.Record.WorkerId)));
+            }
+
             writes.Add(Takeover(job, now));
         }
         else if (next?.ExpiresAt <= now && !next.IsOpen)
@@ -140,6 +172,10 @@ internal sealed class JobLook(WorkerParts worker)
         return result.Succeeded;
     }
 
+    /// <summary>
+    /// Returns whether a running job has no handler: its worker's key is gone, or it names this worker, which does not
+    /// hold it (rule J3).
+    /// </summary>
     private async Task<bool> IsAbandonedAsync(StoredJob job, CancellationToken stop) =>
         job.Record.WorkerId == worker.Id
             ? !worker.View.IsBusy(job.Id)
@@ -149,9 +185,14 @@ internal sealed class JobLook(WorkerParts worker)
                 is null;
 
     /// <summary>
-    /// Only the worker knew what it had written. It may write until this is applied, so the store chooses the branch.
-    /// Progress resets the attempts, and a worker that is back had only lost its lease (J4).
+    /// Returns the operation that takes a running job from its worker, and returns it to the queue or marks it as dead.
     /// </summary>
+    /// <remarks>
+    /// The new record depends on whether the job has recorded steps or a progress under that claim, because progress
+    /// resets its attempts. Only the old worker knew that, and it may keep writing until this operation is applied. So
+    /// the operation has a branch for each case, and the store chooses. An earlier worker that is alive again had only
+    /// lost its lease, so it no longer counts against the job (rule J4).
+    /// </remarks>
     private NestedOperation Takeover(StoredJob job, DateTimeOffset now)
     {
         JobRecord record = job.Record;
@@ -163,7 +204,8 @@ internal sealed class JobLook(WorkerParts worker)
         ];
         List<Operation> Free(JobRecord running, bool hasProgressed)
         {
-            // A job that has worked for so long did not kill the earlier workers at once, as one that crashes does.
+            // A job that has worked for so long does not crash its process at once, so it did not kill the earlier
+            // workers.
             string[] suspects = hasProgressed && now - record.ClaimedAt > ClearsSuspicionAfter ? [] : dead;
             JobRecord free =
                 record.WorkerId == worker.Id
@@ -184,7 +226,7 @@ internal sealed class JobLook(WorkerParts worker)
             Free(progressed, hasProgressed: true)
         );
 
-        // The attempts of steps are their own, so this death uses none of the job's.
+        // Each step has its own attempts, so this death uses none of the job's.
         JobRecord withSteps = progressed with { HasSteps = true, Attempts = record.WorkerId == worker.Id ? 1 : 0 };
         return new(
             new(
@@ -195,6 +237,7 @@ internal sealed class JobLook(WorkerParts worker)
         );
     }
 
+    /// <summary>Logs a job and starts the <c>OnDead</c> hook for it, if the job is dead now.</summary>
     private async Task TellIfDeadAsync(string id, CancellationToken stop)
     {
         if (await worker.Store.GetAsync(keys.Dead[id], ReadConsistency.Local, stop).ConfigureAwait(false) is { } pair)

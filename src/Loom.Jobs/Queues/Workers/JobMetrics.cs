@@ -4,16 +4,22 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Jobs;
 
-/// <summary>The attempts of the workers on one store, by queue and kind. Safe from any thread.</summary>
+/// <summary>
+/// Records the number, the duration and the waiting time of the attempts of all workers on one store, by queue and
+/// kind. It is thread-safe.
+/// </summary>
 internal sealed class JobMetrics(Meter meter)
 {
-    /// <summary>Pairs of a queue and a kind that get series of their own. Applications choose both names.</summary>
-    public const int MostPairs = 100;
+    /// <summary>
+    /// How many pairs of a queue and a kind get their own time series. Applications choose both names, so their number
+    /// needs a bound.
+    /// </summary>
+    public const int MaxPairs = 100;
 
-    // No queue has a slash in its name.
+    // The tag for all further pairs. It cannot collide with a queue, because no queue has a slash in its name.
     private const string Other = "/other";
 
-    // Seconds: from a job that only writes a key, to one that waits a day.
+    // The bounds are in seconds, and range from a job that only writes a key to one that waits for a day.
     private static readonly InstrumentAdvice<double> Buckets = new()
     {
         HistogramBucketBoundaries = [0.005, 0.025, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 21_600, 86_400],
@@ -45,7 +51,7 @@ internal sealed class JobMetrics(Meter meter)
 
     public bool IsEnabled => attempts.Enabled || duration.Enabled || wait.Enabled;
 
-    /// <summary>Null: the store measures nothing.</summary>
+    /// <summary>Returns the one instance for a store's meter, or null if the store has no meter.</summary>
     public static JobMetrics? Of(ILoomStore store)
     {
         if (store.Meter is not { } meter)
@@ -53,13 +59,14 @@ internal sealed class JobMetrics(Meter meter)
             return null;
         }
 
-        // Under a lock, because a second set of instruments would stay registered.
+        // Without the lock, two threads could each create the instruments, and the second set would stay registered.
         lock (OfMeters)
         {
             return OfMeters.GetValue(meter, static own => new JobMetrics(own));
         }
     }
 
+    /// <summary>Records how long a job has waited for a worker since it was due.</summary>
     public void Began(HeldJob held)
     {
         if (held.Waited.DueSince is { } due)
@@ -71,7 +78,7 @@ internal sealed class JobMetrics(Meter meter)
         }
     }
 
-    /// <summary>To be called before the claim is disposed of.</summary>
+    /// <summary>Records the duration and the outcome of an attempt. Call it before the claim is disposed of.</summary>
     public void Ended(HeldJob held, TimeSpan ran)
     {
         string outcome = held.Outcome ?? (held.IsLost || held.IsStopped ? "lost" : "given_back");
@@ -84,15 +91,22 @@ internal sealed class JobMetrics(Meter meter)
     private TagList TagsOf(string queue, string? kind)
     {
         // A record that another program wrote may have any text as its kind.
-        kind =
-            kind is null ? ""
-            : kind.Length > 200 || kind.AsSpan().Contains('\n') ? Other
-            : kind;
+        kind ??= "";
+        if (kind.Length > 200 || kind.AsSpan().Contains('\n'))
+        {
+            kind = Other;
+        }
+
         lock (gate)
         {
-            if (!pairs.Contains((queue, kind)) && !(pairs.Count < MostPairs && pairs.Add((queue, kind))))
+            if (pairs.Count < MaxPairs)
             {
-                (queue, kind) = (Other, Other);
+                pairs.Add((queue, kind));
+            }
+            else if (!pairs.Contains((queue, kind)))
+            {
+                queue = Other;
+                kind = Other;
             }
         }
 

@@ -3,24 +3,35 @@ using DotNext.Threading;
 
 namespace Loom.Jobs;
 
-/// <summary>Runs a handler for each job that a worker claims.</summary>
+/// <summary>
+/// The main loop of a worker. It claims jobs while the worker has room for them, and runs a <see cref="JobAttempt"/>
+/// for each on the thread pool.
+/// </summary>
+/// <remarks>
+/// It stops in the stages of <see cref="WorkerStop"/>, and returns only when all its attempts have ended.
+/// </remarks>
 /// <param name="worker">Claims the jobs.</param>
-/// <param name="handler">Does one job.</param>
-/// <param name="abandon">The process is about to end: jobs are given back, although their handlers still run.</param>
+/// <param name="handler">The application's code for one job.</param>
+/// <param name="abandon">
+/// Cancelled when the process is about to exit. Jobs then go back to the queue, although their handlers still run.
+/// </param>
 internal sealed class JobRunner(
     JobWorker worker,
     Func<JobContext, CancellationToken, Task> handler,
     CancellationToken abandon
 )
 {
-    private const long ComplaintMilliseconds = 10_000;
+    private const long LogIntervalMilliseconds = 10_000;
 
     private readonly WorkerParts parts = worker.Parts;
     private readonly WorkerLoad load = worker.OpenLoad();
     private ExceptionDispatchInfo? failure;
-    private long nextComplaint;
+    private long nextLogAt;
 
-    /// <summary>A store that is full or damaged takes writes again when its operator has acted.</summary>
+    /// <summary>
+    /// Returns whether an error goes away when an operator acts, as for a store that is full or damaged. A worker then
+    /// waits and retries.
+    /// </summary>
     public static bool CanBeMended(LoomException exception) =>
         exception.Code
             is LoomErrorCode.NoSpace
@@ -28,7 +39,10 @@ internal sealed class JobRunner(
                 or LoomErrorCode.TooManyLeases
                 or LoomErrorCode.AuthRevisionOld;
 
-    /// <summary>After a stop it claims no more jobs, and cancels the handlers when their time to drain is over.</summary>
+    /// <summary>
+    /// Claims and runs jobs until <paramref name="stop"/> is cancelled. It then claims no more, cancels the handlers
+    /// after the drain timeout, and returns when they have ended.
+    /// </summary>
     public async Task RunAsync(CancellationToken stop)
     {
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -37,7 +51,7 @@ internal sealed class JobRunner(
             drained.CancelAfter(parts.Options.DrainTimeout)
         );
 
-        // Few claims under way make the entries full.
+        // With few claiming loops, each transaction claims many jobs.
         int senders = 2 + (parts.Options.MaxConcurrency / Claimer.MostInEntry);
         WorkerStop stages = new(ending.Token, drained.Token, abandon);
         await Task.WhenAll(
@@ -68,11 +82,15 @@ internal sealed class JobRunner(
         }
     }
 
+    /// <summary>
+    /// Runs one attempt, and keeps <see cref="WorkerLoad"/> up to date. A job that runs alone lets others start as soon
+    /// as it has made progress or its handler has returned.
+    /// </summary>
     private async Task RunInLoadAsync(HeldJob job, CancellationTokenSource ending, WorkerStop stages)
     {
         bool isAlone = job.Record.RunsAlone;
         bool isEnding = false;
-        job.Progressed = isAlone ? Share : null;
+        job.Progressed = isAlone ? StopRunningAlone : null;
         await GuardAsync(new JobAttempt(job, stages).RunAsync(handler, Returned), ending).ConfigureAwait(false);
         if (isEnding)
         {
@@ -83,7 +101,7 @@ internal sealed class JobRunner(
             load.Leave(Interlocked.Exchange(ref isAlone, false));
         }
 
-        void Share()
+        void StopRunningAlone()
         {
             if (Interlocked.Exchange(ref isAlone, false))
             {
@@ -92,16 +110,19 @@ internal sealed class JobRunner(
             }
         }
 
-        // The claim of the next job need not wait a round trip for the end of this one.
+        // The job frees its place before its end is written, so that the next claim need not wait for that round trip.
         void Returned()
         {
-            Share();
+            StopRunningAlone();
             isEnding = true;
             load.BeginEnding();
         }
     }
 
-    /// <summary>The first fault stops the runner, which throws it when all handlers have ended.</summary>
+    /// <summary>
+    /// Awaits a loop or an attempt. The first exception stops the runner, which rethrows it when all handlers have
+    /// ended.
+    /// </summary>
     private async Task GuardAsync(Task work, CancellationTokenSource ending)
     {
         try
@@ -109,7 +130,7 @@ internal sealed class JobRunner(
             await work.ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested) { }
-        // RunAsync throws it.
+        // RunAsync rethrows this exception.
         catch (Exception exception)
         {
             Interlocked.CompareExchange(ref failure, ExceptionDispatchInfo.Capture(exception), null);
@@ -117,6 +138,10 @@ internal sealed class JobRunner(
         }
     }
 
+    /// <summary>
+    /// Claims the next jobs. While the store refuses claims until an operator acts, it retries each second, and logs at
+    /// most once in 10 seconds.
+    /// </summary>
     private async Task<List<HeldJob>> ClaimAsync(CancellationToken stop)
     {
         while (true)
@@ -128,10 +153,10 @@ internal sealed class JobRunner(
             catch (LoomException exception) when (CanBeMended(exception) && !worker.Watch.HasFailed)
             {
                 long now = Environment.TickCount64;
-                long due = Volatile.Read(ref nextComplaint);
+                long due = Volatile.Read(ref nextLogAt);
                 if (
                     now >= due
-                    && Interlocked.CompareExchange(ref nextComplaint, now + ComplaintMilliseconds, due) == due
+                    && Interlocked.CompareExchange(ref nextLogAt, now + LogIntervalMilliseconds, due) == due
                 )
                 {
                     parts.Log.JobsNotClaimed(parts.Keys.Queue, exception.Message);
@@ -143,10 +168,10 @@ internal sealed class JobRunner(
     }
 }
 
-/// <summary>The stages in which a worker stops.</summary>
-/// <param name="Begun">It claims no more jobs, and begins no more steps.</param>
-/// <param name="Drained">Its handlers have had their time, and their tokens are cancelled.</param>
-/// <param name="Abandoned">The process is about to end, and waits for no handler.</param>
+/// <summary>The three stages in which a worker stops. Each token is cancelled when its stage starts.</summary>
+/// <param name="Begun">The worker claims no more jobs, and starts no more steps.</param>
+/// <param name="Drained">The drain timeout is over, so the tokens of the handlers are cancelled.</param>
+/// <param name="Abandoned">The process is about to exit, so the worker no longer waits for its handlers.</param>
 internal readonly record struct WorkerStop(
     CancellationToken Begun,
     CancellationToken Drained,

@@ -6,14 +6,23 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Claims jobs of one queue for a <see cref="JobRunner"/>. It also does the queue's upkeep. Disposing of it ends its
-/// lease, so other workers take over what it still holds. Safe from any thread.
+/// One worker of one queue. It waits for due jobs, and claims them for a <see cref="JobRunner"/>. It is thread-safe.
 /// </summary>
+/// <remarks>
+/// <para>This class wires the parts of a worker together, and runs three of them in the background:</para>
+/// <list type="bullet">
+/// <item><see cref="QueueWatch"/> keeps the worker's <see cref="QueueView"/> up to date. The view proposes jobs, and
+/// <see cref="Claimer"/> tries to win them.</item>
+/// <item><see cref="QueueUpkeep"/> fires timers and schedules, and takes jobs over from dead workers.</item>
+/// <item><see cref="WorkerLease"/> keeps the key by which other workers know that this one is alive.</item>
+/// </list>
+/// <para>Disposing of the worker revokes its lease, so other workers take over the jobs that it still holds.</para>
+/// </remarks>
 internal sealed class JobWorker : IAsyncDisposable
 {
-    // Workers that all take the first job lose most of their claims to each other. After a lost one, a worker chooses
-    // among so many at most.
-    private const int WidestChoice = 256;
+    // If all workers took the first job, they would lose nearly all their claims to each other. So after a lost claim,
+    // a worker skips a random number of jobs. This is the upper bound of that number.
+    private const int MaxChoice = 256;
 
     private const int HooksAtOnce = 64;
     private static readonly TimeSpan HookStopTimeout = TimeSpan.FromSeconds(10);
@@ -25,15 +34,16 @@ internal sealed class JobWorker : IAsyncDisposable
     private readonly WorkerProbe probe;
     private readonly IDisposable? watched;
 
-    // Never disposed of: they hold no handle or timer, and callers may still be leaving them.
+    // These are never disposed of, because callers may still be using them, and they hold no handle or timer.
     private readonly AsyncLock turn = AsyncLock.Exclusive();
     private readonly CancellationTokenSource stop = new();
 
-    // Hints only, so threads may race on them.
+    // Among how many jobs the worker chooses its first, and how many it claims in one transaction. Both adapt to how
+    // the last claims went. They are only hints, so threads may race on them.
     private int choice = 1;
-    private int mostInEntry = Claimer.MostInEntry;
+    private int maxInEntry = Claimer.MostInEntry;
 
-    // Claims under way.
+    // How many transactions of claims are in flight.
     private int claiming;
 
     public JobWorker(ILoomStore store, JobQueue queue, JobWorkerOptions options)
@@ -48,7 +58,8 @@ internal sealed class JobWorker : IAsyncDisposable
             new RunningHooks(HooksAtOnce, HookStopTimeout, stop.Token),
             options.LoggerFactory?.CreateLogger(JobLog.Category) ?? NullLogger.Instance
         );
-        (claimer, Watch) = (new Claimer(Parts), new QueueWatch(store, queue, Parts.View));
+        claimer = new Claimer(Parts);
+        Watch = new QueueWatch(store, queue, Parts.View);
         idle = new IdleWait(Parts.View.JobsChanged, store.Time);
         QueueUpkeep upkeep = new(Parts, Watch);
         probe = new WorkerProbe(Parts, Watch, upkeep, idle);
@@ -61,7 +72,10 @@ internal sealed class JobWorker : IAsyncDisposable
 
     public QueueWatch Watch { get; }
 
-    /// <summary>Stops claiming, and gives the worker's lease back. It waits 10 s at most for calls of <c>OnDead</c>.</summary>
+    /// <summary>
+    /// Stops the background loops, and revokes the worker's lease. It waits up to 10 seconds for running calls of
+    /// <c>OnDead</c>.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         watched?.Dispose();
@@ -71,13 +85,19 @@ internal sealed class JobWorker : IAsyncDisposable
         await hooks.ConfigureAwait(false);
     }
 
-    /// <summary>The load of the runner that uses this worker.</summary>
+    /// <summary>
+    /// Creates the counter of running jobs for the runner that uses this worker, and lets a test's clock see it.
+    /// </summary>
     public WorkerLoad OpenLoad() => probe.Load = new WorkerLoad(Parts.View.JobsChanged, Parts.Options.MaxConcurrency);
 
     /// <summary>
-    /// Waits for jobs that are due, also through the loss of the quorum, and claims at least one. The caller disposes of
-    /// each. With a load, the claims have entered it. Without one, there is only one.
+    /// Waits until jobs are due, and claims at least one. It keeps waiting while the cluster has no quorum. The caller
+    /// must dispose of each claim.
     /// </summary>
+    /// <param name="load">
+    /// Limits how many jobs are claimed, and counts the returned ones. If it is null, one job is claimed.
+    /// </param>
+    /// <param name="token">Cancels the wait.</param>
     public async ValueTask<List<HeldJob>> ClaimAsync(WorkerLoad? load, CancellationToken token)
     {
         try
@@ -92,7 +112,8 @@ internal sealed class JobWorker : IAsyncDisposable
                 }
                 finally
                 {
-                    // A job that must run alone is taken alone.
+                    // Free the places of the lost claims. Only their number matters, because a job that must run alone
+                    // is never taken together with others.
                     for (int i = claims.Count; i < taken.Jobs.Count; i++)
                     {
                         load?.Leave(taken.Jobs[i].Job.Record.RunsAlone);
@@ -113,7 +134,10 @@ internal sealed class JobWorker : IAsyncDisposable
         }
     }
 
-    /// <summary>One caller at a time waits for the view, so that a change wakes one and not all.</summary>
+    /// <summary>
+    /// Waits until the view proposes jobs that this worker has room for, and takes them. Only one caller at a time
+    /// waits for the view, so that a change wakes one caller and not all.
+    /// </summary>
     private async ValueTask<TakenJobs> NextAsync(WorkerLoad? load, CancellationToken token)
     {
         using AsyncLock.Scope held = await turn.AcquireAsync(token).ConfigureAwait(false);
@@ -122,16 +146,17 @@ internal sealed class JobWorker : IAsyncDisposable
             AsyncStateTracker.Token seen = Parts.View.JobsChanged.CurrentState;
             Watch.ThrowIfFailed();
 
-            // Under a limit of the queue, a second claim would lose to this worker's first.
+            // Claim nothing until the cluster's date is known (rule T6). If the queue has a limit, also wait for this
+            // worker's claim in flight, because a second one would lose against it.
             bool lacksDate = !StoreTime.IsAgreed(Parts.Store.Time);
-            int most =
+            int maxCount =
                 lacksDate || (Volatile.Read(ref claiming) > 0 && Parts.View.IsLimited)
                     ? 0
-                    : Math.Min(load?.Free ?? 1, mostInEntry);
+                    : Math.Min(load?.Free ?? 1, maxInEntry);
             DateTimeOffset now = Parts.Store.Time.GetUtcNow();
             TakenJobs taken = Parts.View.Take(
                 now,
-                most,
+                maxCount,
                 Random.Shared.Next(choice),
                 load?.IsIdle ?? true,
                 out DateTimeOffset? due
@@ -143,11 +168,19 @@ internal sealed class JobWorker : IAsyncDisposable
                 return taken;
             }
 
-            choice = most > 0 ? 1 : choice;
+            if (maxCount > 0)
+            {
+                choice = 1;
+            }
+
             await idle.UntilAsync(seen, lacksDate ? now + QueueUpkeep.DatePause : due, token).ConfigureAwait(false);
         }
     }
 
+    /// <summary>
+    /// Tries to claim the proposed jobs, and adapts the next claim to the result. After an error that a later or a
+    /// smaller claim may avoid, it returns no jobs.
+    /// </summary>
     private async ValueTask<List<HeldJob>> TryClaimAsync(TakenJobs taken, CancellationToken token)
     {
         int count = taken.Jobs.Count;
@@ -155,13 +188,13 @@ internal sealed class JobWorker : IAsyncDisposable
         {
             List<HeldJob> claims = await claimer.TryAsync(taken, token).ConfigureAwait(false);
             choice =
-                claims.Count < count ? Math.Min(WidestChoice, 2 * Math.Max(choice, count)) : Math.Max(1, choice - 1);
-            mostInEntry = Math.Min(Claimer.MostInEntry, mostInEntry + 1);
+                claims.Count < count ? Math.Min(MaxChoice, 2 * Math.Max(choice, count)) : Math.Max(1, choice - 1);
+            maxInEntry = Math.Min(Claimer.MostInEntry, maxInEntry + 1);
             return claims;
         }
         catch (LoomException exception) when (count > 1 && (SharedEntries.IsTooLarge(exception) || IsDenied(exception)))
         {
-            mostInEntry = count / 2;
+            maxInEntry = count / 2;
             return [];
         }
         catch (LoomException exception) when (IsDenied(exception))
@@ -178,7 +211,8 @@ internal sealed class JobWorker : IAsyncDisposable
             return [];
         }
 
-        // The claim of a child reads keys in the queue of its topmost job. Another worker's user may have that right.
+        // The claim of a child reads stop keys in the queues of its ancestors. This worker's user may lack that
+        // permission, while the user of another worker has it.
         bool IsDenied(LoomException exception) =>
             exception.Code == LoomErrorCode.PermissionDenied
             && taken.Jobs.Exists(one => one.Job.Record.StopKeys is not null);

@@ -1,9 +1,18 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// Which jobs their order key and their concurrency key let begin (J7, J8). New jobs enter an order behind all others, so a
-/// job that is first in an old view is first for good. The store checks the slots. Not safe from several threads.
+/// Decides which ready jobs may start as far as their order key and their concurrency key are concerned. It is not
+/// thread-safe.
 /// </summary>
+/// <remarks>
+/// <para>A worker decides from its own view, which may be stale. That is safe in both cases:</para>
+/// <list type="bullet">
+/// <item>Only the oldest job of an order key may start. A job joins its order behind all others, so a job that is first
+/// in a stale view stays first (rule J7).</item>
+/// <item>A job with a concurrency key needs a free slot. This class only picks the slot, and the store checks with the
+/// claim that it is free (rule J8).</item>
+/// </list>
+/// </remarks>
 internal sealed class KeyLimits
 {
     private readonly Dictionary<string, SortedSet<StoredJob>> orders = [];
@@ -16,7 +25,13 @@ internal sealed class KeyLimits
     {
         if (job.Record.OrderKey is { } order)
         {
-            (orders.GetValueOrDefault(order) ?? (orders[order] = new(OpenJobs.ByAge))).Add(job);
+            if (!orders.TryGetValue(order, out SortedSet<StoredJob>? jobs))
+            {
+                jobs = new(OpenJobs.ByAge);
+                orders[order] = jobs;
+            }
+
+            jobs.Add(job);
         }
 
         if (job is { State: JobState.Running, Record.ConcurrencyKey: { } key })
@@ -29,20 +44,46 @@ internal sealed class KeyLimits
     {
         if (job.Record.OrderKey is { } order && orders[order].Remove(job))
         {
-            _ = orders[order].Count > 0 ? changedOrders.Add(order) : changedOrders.Remove(order) & orders.Remove(order);
+            if (orders[order].Count > 0)
+            {
+                changedOrders.Add(order);
+            }
+            else
+            {
+                changedOrders.Remove(order);
+                orders.Remove(order);
+            }
         }
 
         Leave(job);
     }
 
-    /// <summary>Whether the first job of an order is parked, and so keeps its place without its record.</summary>
+    /// <summary>
+    /// Notes whether the first job of an order key is in <see cref="JobKeys.Parked"/>. Workers do not see that job, but
+    /// it still holds up the others.
+    /// </summary>
     public void SetParked(string order, bool isParked)
     {
-        _ = isParked ? parkedOrders.Add(order) : parkedOrders.Remove(order);
-        _ = orders.ContainsKey(order) && changedOrders.Add(order);
+        if (isParked)
+        {
+            parkedOrders.Add(order);
+        }
+        else
+        {
+            parkedOrders.Remove(order);
+        }
+
+        if (orders.ContainsKey(order))
+        {
+            changedOrders.Add(order);
+        }
     }
 
-    /// <summary>The job's slot; 0 without a concurrency key. Null: it must wait until <see cref="Reconsider"/> offers it.</summary>
+    /// <summary>Checks whether a job may start, and reserves a slot of its concurrency key.</summary>
+    /// <returns>
+    /// The slot, or 0 if the job has no concurrency key. It is null if the job must wait until <see cref="Reconsider"/>
+    /// offers it again.
+    /// </returns>
     public int? TryEnter(StoredJob job)
     {
         if (job.Record.OrderKey is { } order && (parkedOrders.Contains(order) || orders[order].Min != job))
@@ -55,37 +96,49 @@ internal sealed class KeyLimits
             return 0;
         }
 
-        (Slots slots, int limit) = (SlotsOf(key), Math.Max(1, job.Record.ConcurrencyLimit));
+        Slots slots = SlotsOf(key);
+        int limit = Math.Max(1, job.Record.ConcurrencyLimit);
         if (slots.Used.Count >= limit)
         {
             slots.Waiting.Add(job);
             return null;
         }
 
-        // At random, so that workers seldom choose the same one.
+        // Start at a random slot, so that two workers seldom choose the same one.
         int slot = Random.Shared.Next(limit);
         while (slots.Used.ContainsValue(slot))
         {
             slot = (slot + 1) % limit;
         }
 
-        return slots.Used[job.Id] = slot;
+        slots.Used[job.Id] = slot;
+        return slot;
     }
 
-    /// <summary>The job has no slot any more, and waits for none.</summary>
+    /// <summary>Frees the slot of a job, or ends its wait for one.</summary>
     public void Leave(StoredJob job)
     {
         if (job.Record.ConcurrencyKey is { } key && limits.TryGetValue(key, out Slots? slots))
         {
-            _ = slots.Used.Remove(job.Id) | slots.Waiting.Remove(job);
-            _ =
-                slots.Used.Count + slots.Waiting.Count > 0
-                    ? changedLimits.Add(key)
-                    : changedLimits.Remove(key) & limits.Remove(key);
+            slots.Used.Remove(job.Id);
+            slots.Waiting.Remove(job);
+            if (slots.Used.Count + slots.Waiting.Count > 0)
+            {
+                changedLimits.Add(key);
+            }
+            else
+            {
+                changedLimits.Remove(key);
+                limits.Remove(key);
+            }
         }
     }
 
-    /// <summary>Not at each change: the jobs of one revision, and those of the first read, come in any order.</summary>
+    /// <summary>
+    /// Calls <paramref name="offer"/> for each job that may be able to start after the changes since the last call.
+    /// This is not done at each change, because the jobs of one revision, and those of the first read, arrive in any
+    /// order.
+    /// </summary>
     public void Reconsider(Action<StoredJob> offer)
     {
         foreach (string order in changedOrders)
@@ -114,7 +167,7 @@ internal sealed class KeyLimits
 
     private sealed class Slots
     {
-        /// <summary>By the jobs that run, and by those that this worker is claiming.</summary>
+        /// <summary>The slot of each job that is running or that this worker is claiming, by the job's id.</summary>
         public Dictionary<string, int> Used { get; } = [];
 
         public SortedSet<StoredJob> Waiting { get; } = new(OpenJobs.ByTurn);

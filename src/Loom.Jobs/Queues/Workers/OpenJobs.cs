@@ -1,17 +1,26 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// The jobs of a queue that are ready or run, and the order in which the ready ones should begin. It mirrors keys of the
-/// store, so the store's quota bounds it. Not safe from several threads.
+/// Holds the ready and the running jobs of a queue in memory, and chooses which ready jobs should start next. It is not
+/// thread-safe.
 /// </summary>
-/// <param name="isForWorker">Whether this worker may claim a job now. If not, its caller offers the job again later.</param>
+/// <remarks>
+/// <para>The store has no index by priority or by time, because that would cost each job more writes. So each worker
+/// sorts the jobs itself. A job that this worker may claim is a candidate in one of three sets: due, due but only to
+/// run alone, or due later.</para>
+/// <para>This class needs no bound of its own. It mirrors keys of the store, so the store's quota bounds it.</para>
+/// </remarks>
+/// <param name="isForWorker">
+/// Returns whether this worker may claim a job now. If that becomes true later, the caller must call
+/// <see cref="Offer"/>.
+/// </param>
 internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
 {
     public static readonly Comparer<StoredJob> ByAge = Comparer<StoredJob>.Create(CompareAge);
     public static readonly Comparer<StoredJob> ByTurn = Comparer<StoredJob>.Create(CompareTurn);
 
-    // A busy worker takes no other job for so long in each period, to become idle for a job that must run alone.
-    // Without an end, one long job would stop the whole queue.
+    // A job that must run alone needs an idle worker. To become idle, a busy worker takes no other job for HoldBack in
+    // each HoldBackPeriod. If it held back without a limit, one long job would stop the whole queue.
     private static readonly TimeSpan HoldBack = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan HoldBackPeriod = TimeSpan.FromMinutes(10);
 
@@ -28,12 +37,19 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
 
     public StoredJob? Find(string id) => jobs.GetValueOrDefault(id);
 
-    /// <summary>Null: the job is neither ready nor running any more.</summary>
+    /// <summary>
+    /// Adds or replaces a job. If <paramref name="job"/> is null, it removes the job, which is neither ready nor
+    /// running any more.
+    /// </summary>
     public void Set(string id, StoredJob? job)
     {
         if (jobs.Remove(id, out StoredJob? old))
         {
-            Running -= old.State == JobState.Running ? 1 : 0;
+            if (old.State == JobState.Running)
+            {
+                Running--;
+            }
+
             Withdraw(old);
             Limits.Remove(old);
         }
@@ -41,19 +57,27 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
         if (job is not null)
         {
             jobs[id] = job;
-            Running += job.State == JobState.Running ? 1 : 0;
+            if (job.State == JobState.Running)
+            {
+                Running++;
+            }
+
             Limits.Add(job);
             Offer(job);
         }
     }
 
-    /// <summary>Takes jobs out of the line until they change, or are offered again.</summary>
-    /// <param name="now">The wall clock.</param>
-    /// <param name="most">At least 1.</param>
-    /// <param name="skip">Passes over so many jobs, but never to a lower priority.</param>
-    /// <param name="isIdle">The worker may take a job that must run alone.</param>
-    /// <param name="next">When the result may change although no job does.</param>
-    public List<TakenJob> Take(DateTimeOffset now, int most, int skip, bool isIdle, out DateTimeOffset? next)
+    /// <summary>
+    /// Returns the jobs to claim next. They stop being candidates until they change or are offered again.
+    /// </summary>
+    /// <param name="now">The cluster's date.</param>
+    /// <param name="maxCount">How many jobs to return at most. It must be at least 1.</param>
+    /// <param name="skip">
+    /// How many jobs to skip, so that competing workers choose different ones. It never skips to a lower priority.
+    /// </param>
+    /// <param name="isIdle">Whether the worker runs no job, and so may take one that must run alone.</param>
+    /// <param name="next">When the result may change although no job does, or null if there is no such time.</param>
+    public List<TakenJob> Take(DateTimeOffset now, int maxCount, int skip, bool isIdle, out DateTimeOffset? next)
     {
         Limits.Reconsider(Offer);
         while (later.Min is { } first && first.Record.DueAt <= now)
@@ -71,13 +95,16 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
 
         if (taken.Count == 0 && HeldBackUntil(now) is { } until)
         {
-            next = next < until ? next : until;
+            if (next is null || until < next)
+            {
+                next = until;
+            }
         }
         else if (taken.Count == 0)
         {
-            for (; taken.Count < most && due.Min is { Record.Priority: var priority }; skip = 0)
+            for (; taken.Count < maxCount && due.Min is { Record.Priority: var priority }; skip = 0)
             {
-                int wanted = most - taken.Count;
+                int wanted = maxCount - taken.Count;
                 int equal = skip == 0 ? 0 : due.Take(skip + wanted).Count(job => job.Record.Priority == priority);
                 Array.ForEach([.. due.Skip(equal - wanted).Take(wanted)], job => TryTake(job, taken));
             }
@@ -86,7 +113,7 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
         return taken;
     }
 
-    /// <summary>Puts a job into the line, if it is ready and for this worker.</summary>
+    /// <summary>Makes a job a candidate for a claim, if it is ready and this worker may claim it.</summary>
     public void Offer(StoredJob? job)
     {
         if (job is { State: JobState.Waiting } && isForWorker(job))
@@ -96,16 +123,40 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
         }
     }
 
-    private static int CompareAge(StoredJob x, StoredJob y) =>
-        x.Record.Turn != y.Record.Turn ? x.Record.Turn.CompareTo(y.Record.Turn)
-        : x.Record.Sequence != y.Record.Sequence ? x.Record.Sequence.CompareTo(y.Record.Sequence)
-        : string.CompareOrdinal(x.Id, y.Id);
+    private static int CompareAge(StoredJob x, StoredJob y)
+    {
+        if (x.Record.Turn != y.Record.Turn)
+        {
+            return x.Record.Turn.CompareTo(y.Record.Turn);
+        }
 
-    /// <summary>A job that has begun goes first. So a backlog ends job by job, and does not fill the quota half done (J5).</summary>
-    private static int CompareTurn(StoredJob x, StoredJob y) =>
-        x.Record.Priority != y.Record.Priority ? y.Record.Priority.CompareTo(x.Record.Priority)
-        : IsChild(x) != IsChild(y) ? IsChild(y).CompareTo(IsChild(x))
-        : CompareAge(x, y);
+        if (x.Record.Sequence != y.Record.Sequence)
+        {
+            return x.Record.Sequence.CompareTo(y.Record.Sequence);
+        }
+
+        return string.CompareOrdinal(x.Id, y.Id);
+    }
+
+    /// <summary>
+    /// Orders due jobs by priority, then children before other jobs, and then by age. A job keeps its age through its
+    /// waits, so work that has started goes first. A backlog then ends job by job, and does not fill the quota with
+    /// half-done jobs (rule J5).
+    /// </summary>
+    private static int CompareTurn(StoredJob x, StoredJob y)
+    {
+        if (x.Record.Priority != y.Record.Priority)
+        {
+            return y.Record.Priority.CompareTo(x.Record.Priority);
+        }
+
+        if (IsChild(x) != IsChild(y))
+        {
+            return IsChild(y).CompareTo(IsChild(x));
+        }
+
+        return CompareAge(x, y);
+    }
 
     private static bool IsChild(StoredJob job) => job.Record.ParentData is not null;
 
@@ -114,6 +165,10 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
             ? Nullable.Compare(x.Record.DueAt, y.Record.DueAt)
             : string.CompareOrdinal(x.Id, y.Id);
 
+    /// <summary>
+    /// Returns until when the worker takes no jobs, to become idle for one that must run alone. It returns null if the
+    /// worker may take jobs now.
+    /// </summary>
     private DateTimeOffset? HeldBackUntil(DateTimeOffset now)
     {
         if (dueAlone.Min?.Record is not { } alone)

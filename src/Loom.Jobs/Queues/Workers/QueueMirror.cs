@@ -2,14 +2,17 @@ using Loom.Store.Model;
 
 namespace Loom.Jobs;
 
-/// <summary>The live keys of a queue at one revision, without its timers. Not safe from several threads.</summary>
+/// <summary>
+/// A parsed copy of the keys in <see cref="JobKeys.Live"/> at one revision, without the timers. It is not thread-safe:
+/// <see cref="QueueView"/> guards it.
+/// </summary>
 internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<StoredJob, bool> isForWorker)
 {
     public StoreHistory History => history;
 
     public long Revision { get; set; }
 
-    /// <summary>How many keys it mirrors.</summary>
+    /// <summary>How many keys the mirror has.</summary>
     public int Count { get; set; }
 
     public OpenJobs Jobs { get; } = new(isForWorker);
@@ -18,18 +21,22 @@ internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<Store
 
     public Dictionary<string, (JobSchedule Schedule, long ModRevision)> Schedules { get; } = [];
 
-    /// <summary>The ids of the workers whose leases live.</summary>
+    /// <summary>The ids of the workers that are alive, because their keys exist.</summary>
     public HashSet<long> Workers { get; } = [];
 
     /// <summary>The ids of the jobs that have a key in <see cref="JobKeys.Wake"/>.</summary>
     public HashSet<string> Woken { get; } = [];
 
-    /// <summary>Returns the id of the job that this change is about, if there is one.</summary>
+    /// <summary>
+    /// Applies the put or the delete of one key. Returns the id of the job that the key is about, or null if it is
+    /// about no job.
+    /// </summary>
     public string? Set(KeyValue pair, bool exists)
     {
         if ((keys.Ready.Has(pair.Key) ? keys.Ready : keys.Running) is var folder && folder.IdOf(pair.Key) is { } id)
         {
-            // The job may be in the other folder already.
+            // When a job moves, its put in the new folder comes first. The delete in the old folder must then not
+            // remove it.
             if (exists || Jobs.Find(id)?.Folder == folder)
             {
                 Jobs.Set(id, exists ? StoredJob.Of(keys, folder, id, pair) : null);
@@ -40,7 +47,15 @@ internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<Store
 
         if (keys.Wake.IdOf(pair.Key)?.Split('\t') is [var woken, _])
         {
-            _ = exists ? Woken.Add(woken) : Woken.Remove(woken);
+            if (exists)
+            {
+                Woken.Add(woken);
+            }
+            else
+            {
+                Woken.Remove(woken);
+            }
+
             return woken;
         }
 
@@ -50,7 +65,14 @@ internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<Store
         }
         else if (JobKeys.WorkerOf(keys.Worker.IdOf(pair.Key)) is { } worker)
         {
-            _ = exists ? Workers.Add(worker) : Workers.Remove(worker);
+            if (exists)
+            {
+                Workers.Add(worker);
+            }
+            else
+            {
+                Workers.Remove(worker);
+            }
         }
         else if (keys.Schedule.IdOf(pair.Key) is { } name)
         {

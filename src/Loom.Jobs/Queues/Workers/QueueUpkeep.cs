@@ -4,35 +4,46 @@ using Loom.Store.Model;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Fires the schedules and the timers of a queue, and looks at the jobs that need it (J6). Every worker does, so none has
-/// to be started or elected.
+/// The background loop that keeps a queue moving. It fires the schedules, and calls <see cref="JobLook"/> for each job
+/// whose timer is due, that was woken, or that has lost its worker (rule J6).
 /// </summary>
+/// <remarks>
+/// Every worker runs this loop, so no process has to be started or elected for it. All its writes have conditions, so
+/// it does no harm that several workers try the same.
+/// </remarks>
 internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
 {
     public static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(10);
 
-    /// <summary>How often a worker looks whether the date of the cluster is known. Until then it does nothing (T6).</summary>
+    /// <summary>
+    /// How often a worker checks whether the cluster has agreed on its date. Until then, it neither claims jobs nor
+    /// fires timers (rule T6).
+    /// </summary>
     public static readonly TimeSpan DatePause = TimeSpan.FromMilliseconds(250);
 
-    private const int MostAtOnce = SharedEntries.MostInEntry;
+    private const int MaxAtOnce = SharedEntries.MostInEntry;
 
     private readonly Scheduler scheduler = new(worker);
     private readonly JobLook look = new(worker);
 
-    // The next timer to read, while more are due than one page has.
+    // The key from which to read the next page of timers, while more are due than fit into one page.
     private byte[]? cursor;
 
-    // A job that the store refuses must not hold up the others. Above all, a full store must still forget jobs (J5).
+    // When to retry the jobs whose writes the store has refused. They must not hold up the other jobs meanwhile. Above
+    // all, a full store must still delete the jobs that have expired (rule J5).
     private DateTimeOffset? refusedUntil;
     private volatile LoomException? refusal;
     private volatile bool isStalled;
 
     public IdleWait Wait { get; } = new(worker.View.UpkeepChanged, worker.Store.Time);
 
-    /// <summary>The cluster takes no writes from here, or this has ended.</summary>
+    /// <summary>
+    /// Whether the loop makes no progress, because its last round has failed with an error of the store, or because it
+    /// has ended.
+    /// </summary>
     public bool IsStalled => isStalled;
 
-    /// <summary>Ends when it is stopped, or when the view has failed. Never throws.</summary>
+    /// <summary>Runs the loop until it is stopped or the watch has failed. It throws no error of the store.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         try
@@ -49,21 +60,25 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
                 catch (LoomException exception)
                 {
                     isStalled = true;
-                    bool passes = QueueWatch.IsMendedByReading(exception);
-                    await Task.Delay(passes ? IdempotentRetry.Pause : AfterRefusal, stop).ConfigureAwait(false);
+                    bool isTransient = QueueWatch.IsMendedByReading(exception);
+                    await Task.Delay(isTransient ? IdempotentRetry.Pause : AfterRefusal, stop).ConfigureAwait(false);
                     worker.View.LookAgain();
                 }
             }
         }
         catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
         {
-            // The worker's claims learn why.
+            // The worker is stopping, or its store is closed. The callers that wait for a claim learn that by
+            // themselves.
         }
 
         isStalled = true;
     }
 
-    /// <summary>Returns when to look again, unless the view changes before.</summary>
+    /// <summary>
+    /// Does one round of the work that is due. Returns when the next round is due, or null if only a change of the view
+    /// brings new work.
+    /// </summary>
     private async Task<DateTimeOffset?> FireDueAsync(CancellationToken stop)
     {
         bool isAgreed = StoreTime.IsAgreed(worker.Store.Time);
@@ -81,7 +96,7 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
 
         DateTimeOffset? schedule = await scheduler.FireDueAsync(now, stop).ConfigureAwait(false);
         ILookup<string, ReadOnlyMemory<byte>> timers = await DueTimersAsync(now, stop).ConfigureAwait(false);
-        string[] ids = [.. worker.View.TakeToLookAt(MostAtOnce).Union(timers.Select(job => job.Key))];
+        string[] ids = [.. worker.View.TakeToLookAt(MaxAtOnce).Union(timers.Select(job => job.Key))];
         IEnumerable<string> entering = timers
             .Where(job => job.Any(key => worker.Keys.TimerOf(key)!.Value.EntersOrder))
             .Select(job => job.Key);
@@ -112,7 +127,10 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
         }
     }
 
-    /// <summary>The keys of one page, by the ids of their jobs.</summary>
+    /// <summary>
+    /// Reads the next page of due timers, and returns their keys by the ids of their jobs. It tells the view of the
+    /// first timer that is not due yet.
+    /// </summary>
     private async Task<ILookup<string, ReadOnlyMemory<byte>>> DueTimersAsync(DateTimeOffset now, CancellationToken stop)
     {
         JobKeys keys = worker.Keys;
@@ -122,7 +140,7 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
         {
             RangeQuery query = new(keys.Timer.All with { Start = cursor })
             {
-                Limit = MostAtOnce,
+                Limit = MaxAtOnce,
                 KeysOnly = true,
                 SkipsCount = true,
             };
@@ -133,11 +151,15 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
                 (DateTimeOffset Time, string Id, bool)? timer = keys.TimerOf(pair.Key);
                 if (timer?.Time > now)
                 {
-                    (cursor, _) = (null, worker.View.NoteTimer(timer.Value.Time));
+                    cursor = null;
+                    worker.View.NoteTimer(timer.Value.Time);
                     break;
                 }
 
-                due.AddRange(timer is { Id: var id } ? [(id, pair.Key)] : []);
+                if (timer is not null)
+                {
+                    due.Add((timer.Value.Id, pair.Key));
+                }
             }
         }
 

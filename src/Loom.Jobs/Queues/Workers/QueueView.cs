@@ -3,42 +3,70 @@ using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
 namespace Loom.Jobs;
 
-/// <summary>
-/// What a worker knows of its queue, and of its own jobs. It only proposes work: the store decides each claim, so a
-/// stale view costs a transaction and never a job. <see cref="QueueWatch"/> keeps it current. Safe from any thread.
-/// </summary>
+/// <summary>What one worker knows of its queue and of its own jobs. It is thread-safe.</summary>
+/// <remarks>
+/// <para>A worker must find due jobs, and notice cancels and dead workers, without polling the store. So
+/// <see cref="QueueWatch"/> feeds each change of the queue into a <see cref="QueueMirror"/>. This class guards that
+/// mirror, passes changes on to the jobs that the worker holds, and wakes the worker's loops. Its invariants
+/// are:</para>
+/// <list type="bullet">
+/// <item>It only proposes work, and the store decides each claim. So a stale view costs a failed transaction, and never
+/// a job (rule J1).</item>
+/// <item>A job is busy from before its claim until its handler has returned and the mirror shows the end of the claim.
+/// A busy job is not proposed, so no job runs twice at once in this worker (rule J3).</item>
+/// <item>A running job whose worker is gone, or that names this worker and is not busy, is handed to
+/// <see cref="QueueUpkeep"/>. So a lost response leaves no job stuck (rule J3).</item>
+/// </list>
+/// </remarks>
 internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection<string>? kinds)
 {
     private readonly Lock gate = new();
 
-    // From before a claim until its handler has returned, and the mirror has its end. So no job runs twice here (J3).
+    // The busy jobs, by their ids. The value is null while the claim is in flight. A job whose claim has ended waits in
+    // "leaving" until the mirror has reached the revision of that end.
     private readonly Dictionary<string, HeldJob?> busy = [];
     private readonly PriorityQueue<string, long> leaving = new();
 
-    // Jobs that this version of the application cannot read. A cancel or a retry gives each another try.
+    // The jobs that this worker has parked, and does not claim again. The value is the job's nonce, EndsAs and round,
+    // so a cancel or a retry lets the worker try once more.
     private readonly Dictionary<string, (long, JobState?, int)> unreadable = [];
     private readonly HashSet<string> toLookAt = [];
     private QueueMirror mirror = new(keys, StoreHistory.Endless, _ => false);
     private DateTimeOffset? firstTimer;
 
+    /// <summary>Advances when the worker may be able to claim another job.</summary>
     public AsyncStateTracker JobsChanged { get; } = new();
 
-    /// <summary>A job needs a look, a schedule has changed, or a timer was set before all others.</summary>
+    /// <summary>
+    /// Advances when <see cref="QueueUpkeep"/> may have work: a job must be checked, a schedule has changed, or a timer
+    /// was set that is earlier than all others.
+    /// </summary>
     public AsyncStateTracker UpkeepChanged { get; } = new();
 
     public bool IsLimited => Volatile.Read(ref mirror).Control.IsLimited;
 
-    /// <summary>For a test's clock, which compares it with the store.</summary>
+    /// <summary>
+    /// The revision of the mirror and its number of keys. A test's clock compares them with the store, to see whether
+    /// the worker has caught up.
+    /// </summary>
     public (long Revision, int Keys) Summary => Locked(() => (mirror.Revision, mirror.Count));
 
-    /// <summary>No timer is earlier. The timers stay in the store, so a million of them cost the worker nothing.</summary>
+    /// <summary>
+    /// A time before which no timer is due, or null if there is no timer. The timers themselves stay in the store, so a
+    /// million of them cost the worker nothing.
+    /// </summary>
     public DateTimeOffset? FirstTimer => Locked(() => firstTimer);
 
+    /// <summary>Returns whether this worker is claiming, running or ending a job.</summary>
     public bool IsBusy(string id) => Locked(() => busy.ContainsKey(id));
 
+    /// <summary>Returns whether the worker with this id has its key, and so is alive.</summary>
     public bool Lives(long worker) => Locked(() => mirror.Workers.Contains(worker));
 
-    /// <summary>A paused queue fires none, as if no worker ran.</summary>
+    /// <summary>
+    /// Returns the schedules that are not paused. It returns none while the queue is paused, so they catch up later as
+    /// if no worker had run.
+    /// </summary>
     public (JobSchedule Schedule, long ModRevision)[] Schedules() =>
         Locked(() =>
             mirror
@@ -48,14 +76,18 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
                 .ToArray()
         );
 
-    /// <summary>As <see cref="OpenJobs.Take"/>, within the queue's limits. The caller ends each job with <see cref="Leave"/>.</summary>
-    public TakenJobs Take(DateTimeOffset now, int most, int skip, bool isIdle, out DateTimeOffset? next)
+    /// <summary>
+    /// Proposes jobs for a claim as <see cref="OpenJobs.Take"/> does, but within the queue's pause and limits, and
+    /// marks them as busy. For each job, the caller must later call <see cref="Return"/> if its claim fails, or else
+    /// <see cref="Leave"/>.
+    /// </summary>
+    public TakenJobs Take(DateTimeOffset now, int maxCount, int skip, bool isIdle, out DateTimeOffset? next)
     {
         lock (gate)
         {
-            most = Math.Min(most, mirror.Control.Free(mirror.Jobs.Running, now, out next));
+            maxCount = Math.Min(maxCount, mirror.Control.Free(mirror.Jobs.Running, now, out next));
             List<TakenJob> jobs =
-                most > 0 && !mirror.History.HasEnded ? mirror.Jobs.Take(now, most, skip, isIdle, out next) : [];
+                maxCount > 0 && !mirror.History.HasEnded ? mirror.Jobs.Take(now, maxCount, skip, isIdle, out next) : [];
             foreach (TakenJob one in jobs)
             {
                 busy.Add(one.Job.Id, null);
@@ -65,7 +97,9 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>From now on the holder hears of each change of its job.</summary>
+    /// <summary>
+    /// Registers a claim that has succeeded, so that it is told of each change of its job from now on.
+    /// </summary>
     public void Hold(HeldJob job)
     {
         lock (gate)
@@ -75,11 +109,16 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>This worker shall not claim the job again.</summary>
+    /// <summary>
+    /// Notes that this worker has parked a job, and must not claim it again unless the job is cancelled or retried.
+    /// </summary>
     public void NoteUnreadable(string id, JobRecord job) =>
         Locked(() => unreadable[id] = (job.Nonce, job.EndsAs, job.Round));
 
-    /// <summary>As <see cref="NoteUnreadable"/>, for a job that is back among those to claim.</summary>
+    /// <summary>
+    /// Does the same as <see cref="NoteUnreadable"/> for a job whose claim has failed. That job is already a candidate
+    /// again, so this also withdraws it.
+    /// </summary>
     public void Refuse(StoredJob job)
     {
         lock (gate)
@@ -89,9 +128,12 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>The claim has failed.</summary>
-    /// <param name="job">As it was taken.</param>
-    /// <param name="mayBeUnchanged">False: the mirror will hear of a change, and the job waits for that.</param>
+    /// <summary>Takes back a proposed job whose claim has failed.</summary>
+    /// <param name="job">The job as <see cref="Take"/> has returned it.</param>
+    /// <param name="mayBeUnchanged">
+    /// True to propose the job again at once. False if the claim has failed because the job has changed, so that the
+    /// job waits until the mirror has that change.
+    /// </param>
     public void Return(StoredJob job, bool mayBeUnchanged)
     {
         lock (gate)
@@ -106,9 +148,14 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>The handler has returned.</summary>
+    /// <summary>
+    /// Notes that the handler of a job has returned. The job stays busy until the mirror shows the end of its claim.
+    /// </summary>
     /// <param name="id">The job's id.</param>
-    /// <param name="revision">Of the write that has ended the claim. 0: there was none, and the claim may stand.</param>
+    /// <param name="revision">
+    /// The revision of the write that has ended the claim. It is 0 if there was no such write, so that the claim may
+    /// still exist.
+    /// </param>
     public void Leave(string id, long revision)
     {
         lock (gate)
@@ -124,38 +171,55 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>The jobs that were woken or have lost their worker, each once.</summary>
-    public string[] TakeToLookAt(int most) =>
+    /// <summary>
+    /// Removes and returns the ids of jobs that <see cref="JobLook"/> must check, for example because they were woken
+    /// or have lost their worker.
+    /// </summary>
+    public string[] TakeToLookAt(int maxCount) =>
         Locked(() =>
         {
-            string[] ids = [.. toLookAt.Take(most)];
+            string[] ids = [.. toLookAt.Take(maxCount)];
             toLookAt.ExceptWith(ids);
             return ids;
         });
 
-    /// <summary>Null: no timer is due. Otherwise the caller reads the timers from there on, and notes the first that is left.</summary>
+    /// <summary>
+    /// Returns <see cref="FirstTimer"/> and clears it if it is due, and otherwise returns null. The caller must then
+    /// read the timers from that time on, and pass the first one that is not due to <see cref="NoteTimer"/>.
+    /// </summary>
     public DateTimeOffset? TakeFirstTimer(DateTimeOffset now)
     {
         lock (gate)
         {
-            DateTimeOffset? due = firstTimer <= now ? firstTimer : null;
-            firstTimer = due is null ? firstTimer : null;
+            if (firstTimer is not { } due || due > now)
+            {
+                return null;
+            }
+
+            firstTimer = null;
             return due;
         }
     }
 
-    /// <summary>Returns whether it is the first one now.</summary>
+    /// <summary>Takes note of a timer, and returns whether it is earlier than all other known timers.</summary>
     public bool NoteTimer(DateTimeOffset? time)
     {
         lock (gate)
         {
             bool isFirst = time < (firstTimer ?? DateTimeOffset.MaxValue);
-            firstTimer = isFirst ? time : firstTimer;
+            if (isFirst)
+            {
+                firstTimer = time;
+            }
+
             return isFirst;
         }
     }
 
-    /// <summary>After a look has failed: all that needs one gets another.</summary>
+    /// <summary>
+    /// Makes <see cref="QueueUpkeep"/> read all due timers again, and check every job that needs it. Call it after a
+    /// check has failed, because the view has already handed that work out.
+    /// </summary>
     public void LookAgain()
     {
         lock (gate)
@@ -166,7 +230,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>Replaces all that the view knows.</summary>
+    /// <summary>Replaces the mirror with the keys of a fresh read, when the watch starts or starts again.</summary>
     public void Load(IEnumerable<KeyValue> pairs, long revision, StoreHistory history)
     {
         lock (gate)
@@ -185,7 +249,10 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>The trackers advance under the lock: a caller that sees the new revision finds the loops awake.</summary>
+    /// <summary>
+    /// Applies a batch of changes from the watch, and wakes the loops that may have work. It wakes them under the lock,
+    /// so that a caller which sees the new revision never finds them asleep.
+    /// </summary>
     public void Apply(WatchBatch batch)
     {
         lock (gate)
@@ -205,7 +272,9 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         }
     }
 
-    /// <summary>Returns whether a timer or a schedule may be due earlier now.</summary>
+    /// <summary>
+    /// Applies the change of one key. Returns whether a timer or a schedule may now be due earlier than before.
+    /// </summary>
     private bool Apply(KeyValue pair, bool exists)
     {
         mirror.Revision = pair.ModRevision.Number;
@@ -214,7 +283,15 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
             return exists && NoteTimer(keys.TimerOf(pair.Key)?.Time);
         }
 
-        mirror.Count += exists ? (pair.Version == 1 ? 1 : 0) : -1;
+        if (!exists)
+        {
+            mirror.Count--;
+        }
+        else if (pair.Version == 1)
+        {
+            mirror.Count++;
+        }
+
         if (mirror.Set(pair, exists) is { } id)
         {
             Tell(id);
@@ -230,14 +307,25 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         return keys.Schedule.Has(pair.Key) || (!exists && keys.Control.Has(pair.Key));
     }
 
+    /// <summary>
+    /// Passes the current state of a job to its claim, if this worker has one. It also forgets that a job was
+    /// unreadable once the job has left the mirror.
+    /// </summary>
     private void Tell(string id)
     {
         StoredJob? job = mirror.Jobs.Find(id);
         busy.GetValueOrDefault(id)?.See(job, mirror.Revision);
-        _ = job is null && unreadable.Remove(id);
+        if (job is null)
+        {
+            unreadable.Remove(id);
+        }
     }
 
-    /// <summary>A job that runs gets its look when it has stopped. Its holder reads the journal meanwhile.</summary>
+    /// <summary>
+    /// Queues a job for <see cref="JobLook"/> if its record is unreadable, if it runs without a handler, or if it was
+    /// woken. The wake key of a running job waits until the job has left its worker, because that worker reads the
+    /// journal itself meanwhile.
+    /// </summary>
     private void Check(string id)
     {
         bool needsLook = mirror.Jobs.Find(id) switch
@@ -248,7 +336,10 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
                 : !mirror.Workers.Contains(worker),
             _ => mirror.Woken.Contains(id),
         };
-        _ = needsLook && toLookAt.Add(id);
+        if (needsLook)
+        {
+            toLookAt.Add(id);
+        }
     }
 
     private bool IsForWorker(StoredJob job) =>
@@ -275,7 +366,10 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
             mirror.Jobs.Offer(offers ? job : null);
             Check(id);
             JobsChanged.TryAdvance();
-            _ = toLookAt.Count > 0 && UpkeepChanged.TryAdvance();
+            if (toLookAt.Count > 0)
+            {
+                UpkeepChanged.TryAdvance();
+            }
         }
     }
 
@@ -288,11 +382,13 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 }
 
-/// <summary>Jobs that the view proposes for one claim.</summary>
-/// <param name="Jobs">In their order.</param>
-/// <param name="Revision">Of the view, when it counted the jobs that run.</param>
-/// <param name="History">Of that revision.</param>
-/// <param name="Control">The queue's limits then.</param>
+/// <summary>The jobs that the view proposes for one transaction of claims.</summary>
+/// <param name="Jobs">The jobs, in the order in which they should start.</param>
+/// <param name="Revision">The revision of the view when it counted the running jobs.</param>
+/// <param name="History">
+/// The history of the store that this revision belongs to. A restore from a backup starts another one.
+/// </param>
+/// <param name="Control">The queue's pause and limits at that revision.</param>
 internal readonly record struct TakenJobs(
     List<TakenJob> Jobs,
     long Revision,

@@ -3,26 +3,37 @@ using Loom.Store.Model;
 
 namespace Loom.Jobs;
 
-/// <summary>Keeps a worker's view current, by one watch on the local replica.</summary>
+/// <summary>
+/// Keeps a worker's <see cref="QueueView"/> up to date. It reads the queue's live keys once, and then follows them with
+/// one watch. If the watch breaks, it starts over with a new read.
+/// </summary>
 internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView view)
 {
     private volatile bool isStalled;
     private volatile ExceptionDispatchInfo? failure;
 
-    /// <summary>The queue cannot be read now.</summary>
+    /// <summary>
+    /// Whether the view is not being updated, because the queue cannot be read at the moment or the watch has ended.
+    /// </summary>
     public bool IsStalled => isStalled || HasFailed;
 
-    /// <summary>The view follows its queue no more, and never will again.</summary>
+    /// <summary>Whether the watch has ended for good, so that the view will never be updated again.</summary>
     public bool HasFailed => failure is not null;
 
-    /// <summary>After this fault of a read or a watch, the caller reads again and watches from there.</summary>
+    /// <summary>
+    /// Returns whether the caller can recover from this error of a read or a watch by reading again, and watching from
+    /// that revision.
+    /// </summary>
     public static bool IsMendedByReading(LoomException exception) =>
         exception.MayRetryIfIdempotent
         || exception.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost;
 
     public void ThrowIfFailed() => failure?.Throw();
 
-    /// <summary>Follows the queue until it is stopped, or meets a lasting fault.</summary>
+    /// <summary>
+    /// Follows the queue until it is stopped or meets a permanent error. It never throws, but keeps the exception for
+    /// <see cref="ThrowIfFailed"/>.
+    /// </summary>
     public async Task RunAsync(CancellationToken stop)
     {
         try
@@ -33,7 +44,7 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
                 await Task.Delay(IdempotentRetry.Pause, stop).ConfigureAwait(false);
             }
         }
-        // The callers that wait for a job get it.
+        // The callers that wait for a job are woken, and rethrow this exception.
         catch (Exception exception)
         {
             failure = ExceptionDispatchInfo.Capture(exception);
@@ -46,7 +57,8 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
     {
         try
         {
-            (StoreHistory history, JobKeys keys) = (store.History, queue.Keys);
+            StoreHistory history = store.History;
+            JobKeys keys = queue.Keys;
             KeyRange[] aroundTimers =
             [
                 keys.Live.All with
@@ -58,7 +70,8 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
                     Start = keys.Timer.All.End,
                 },
             ];
-            (List<KeyValue> pairs, Revision loaded) = ([], default);
+            List<KeyValue> pairs = [];
+            Revision loaded = default;
             foreach (KeyRange range in aroundTimers)
             {
                 RangeQuery query = new(range) { Revision = loaded };
@@ -66,13 +79,20 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
                     RangeResult page in queue.Reads.PagesAsync(query, stop, keys.Live.All).ConfigureAwait(false)
                 )
                 {
-                    loaded = loaded.Number == 0 ? page.Revision : loaded;
+                    if (loaded.Number == 0)
+                    {
+                        loaded = page.Revision;
+                    }
+
                     pairs.AddRange(page.KeyValues);
                 }
             }
 
             view.Load(pairs, loaded.Number, history);
-            (pairs, isStalled) = ([], false);
+            isStalled = false;
+
+            // This method runs for as long as the watch does, and must not keep the first read in memory.
+            pairs = [];
             WatchQuery changes = new(keys.Live.All) { From = loaded.Next, History = history };
             await foreach (WatchBatch batch in store.WatchAsync(changes, stop).ConfigureAwait(false))
             {
@@ -81,7 +101,7 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
         }
         catch (LoomException exception) when (IsMendedByReading(exception))
         {
-            // The queue is read again.
+            // RunAsync reads the queue again after a pause.
             isStalled = true;
         }
     }

@@ -1,16 +1,23 @@
 namespace Loom.Jobs;
 
-/// <summary>One way to end a claim.</summary>
-/// <param name="Outcome">In the words of the metrics.</param>
-/// <param name="Change">Gets the record and the date. It runs again if the record has changed meanwhile.</param>
+/// <summary>
+/// One way to end a claim, such as a completion, a failure or a suspension. It is a function of the job's record, so
+/// that <see cref="HeldJob"/> can apply it again if another process has changed the job.
+/// </summary>
+/// <param name="Outcome">The name of this end, which the metrics show as the tag <c>outcome</c>.</param>
+/// <param name="Change">
+/// Gets the job's newest record and the date, and returns the record to store. It may run several times.
+/// </param>
 internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, JobRecord> Change)
 {
     public const string Done = "done";
     public const string Waits = "waiting";
     public const string Continues = "continued";
 
+    /// <summary>The end that returns the job to its queue without using an attempt.</summary>
     public static RunEnd GivenBack { get; } = new("given_back", (job, _) => job.GivenBack());
 
+    /// <summary>The end that starts the job again from the top, with an empty journal and all its attempts.</summary>
     public static RunEnd Restarted { get; } =
         new("restarted", (job, now) =>
             job.Restarted() with
@@ -22,47 +29,64 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
             }
         );
 
-    /// <summary>The revision of the journal on which this rests. If the record is newer, the job does not wait.</summary>
+    /// <summary>
+    /// The revision of the journal from which the workflow has decided to wait. If the job's record is newer, something
+    /// has happened since, and the job is due again at once.
+    /// </summary>
     public long Seen { get; init; } = long.MaxValue;
 
-    /// <summary>Whether it says that the workflow has returned. That is refused for a job that was stopped meanwhile.</summary>
+    /// <summary>
+    /// Whether this end says that the handler has finished its work. Such an end is refused if the job was stopped
+    /// during the claim.
+    /// </summary>
     public bool IsCompletion => Outcome is Done or Continues;
 
-    /// <summary>If the job has been sent more signals than this, the claim does not end so, and the workflow runs again.</summary>
+    /// <summary>
+    /// How many signals the workflow has seen, or null if that does not matter. If more were sent, this end is not
+    /// written, and the workflow runs again.
+    /// </summary>
     public long? SignalsSeen { get; init; }
 
     /// <summary>The workflow's own writes, which go into the same transaction.</summary>
     public Func<LoomTransaction, Task>? Commit { get; init; }
 
-    /// <summary>Further writes for the new record.</summary>
+    /// <summary>Returns further writes for the same transaction, given the job's new record.</summary>
     public Func<JobRecord, Operation[]>? Writes { get; init; }
 
-    /// <summary>The same end, with a further change of the record.</summary>
+    /// <summary>Returns this end with a further change of the record, which is applied after its own.</summary>
     public RunEnd Then(Func<JobRecord, DateTimeOffset, JobRecord> more) =>
         this with
         {
             Change = (job, now) => more(Change(job, now), now),
         };
 
-    /// <summary>The job begins anew with another payload.</summary>
+    /// <summary>
+    /// Returns the end for <c>ContinueAsNewAsync</c>, which starts the job again from the top with another payload.
+    /// </summary>
     public static RunEnd Continued(JobKeys keys, ReadOnlyMemory<byte> payload) =>
         new(Continues, (job, now) =>
             (Restarted.Change(job, now) with { Payload = default, HasPayload = false }).With(payload)
         )
         {
-            // A job that waits to replace this one takes its place now.
+            // If another job waits to replace this one, it takes over now, and the new payload is not needed.
             Writes = job =>
                 job.HasPayload && job.Successor() is null ? [keys.DataOf(job).Put(JobWrites.Payload, payload)] : [],
         };
 
-    /// <summary>A job that was stopped has nothing more to undo.</summary>
+    /// <summary>
+    /// Returns the end of a stopped job that has nothing more to undo. The job becomes dead or cancelled, as its
+    /// <see cref="JobRecord.EndsAs"/> says.
+    /// </summary>
     public static RunEnd Undone(bool isUndone) =>
         new("undone", (job, now) => job.Ended(job.EndsAs!.Value, now) with { HasUndo = false, IsUndone = isUndone });
 
-    /// <summary>A job with a journal keeps it for its timeline, so a timer forgets that job. All others get a lease.</summary>
+    /// <summary>
+    /// Returns the end that marks the job as done. A job with a journal keeps that for its timeline, so it gets an
+    /// expiry time, at which a worker deletes both. A shared lease deletes the record of any other job.
+    /// </summary>
     public static RunEnd Completed(ReadOnlyMemory<byte> result, bool hasUndo, TimeSpan kept) => new(Done, (job, now) =>
         {
-            // The parent of a child that has continued as new needs its last payload for an undo.
+            // If a child has continued as new, its parent needs the last payload to replay the child for an undo.
             bool keepsPayload = job is { ParentData: not null, Restarts: > 0 };
             return job with
             {
@@ -77,22 +101,32 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
             };
         });
 
-    /// <param name="error">Why.</param>
-    /// <param name="retryAt">Null: for good.</param>
+    /// <summary>Returns the end of an attempt that has failed.</summary>
+    /// <param name="error">Why the attempt has failed.</param>
+    /// <param name="retryAt">When the next attempt may start, or null if the job has failed for good.</param>
     public static RunEnd Failed(string error, DateTimeOffset? retryAt) =>
         new("failed", (job, now) => job.AttemptFailed(error, retryAt, now));
 
     public static RunEnd Postponed(TimeSpan delay) =>
         new("postponed", (job, now) => job.GivenBack() with { DueAt = now + delay, Suspects = null });
 
+    /// <summary>
+    /// Returns the end that suspends a workflow until <paramref name="due"/>, or until a signal or a child wakes it.
+    /// </summary>
     public static RunEnd Waiting(string what, DateTimeOffset? due, long seen) =>
         new(Waits, (job, _) => job.Suspended(what, due)) { Seen = seen };
 
-    /// <summary>Another version of the application may be able to run the job (J14).</summary>
+    /// <summary>
+    /// Returns the end that parks a job. It goes back to the queue without using an attempt, because another version of
+    /// the application may be able to run it (rule J14).
+    /// </summary>
     public static RunEnd Parked(string error) =>
         new("parked", (job, _) => job.GivenBack() with { Unread = JobRecord.Cut(error) });
 
-    /// <summary>The job is dead, and nothing is undone. So it can go on when its cause is mended.</summary>
+    /// <summary>
+    /// Returns the end that marks the job as dead and undoes nothing, so that a retry can continue it once the cause is
+    /// fixed. For a job that is being undone, it counts as a failed undo.
+    /// </summary>
     public static RunEnd PutAside(string error, bool hasUndo) =>
         new("dead", (job, now) =>
             job.EndsAs is null

@@ -2,10 +2,13 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Loom.Jobs;
 
-/// <summary>Runs the user's hooks beside a worker's claims, so that a slow hook does not delay them.</summary>
-/// <param name="most">So many run at once. The start of a further one waits.</param>
-/// <param name="stopTimeout">Behind the stop, the worker waits so long for hooks that ignore their token.</param>
-/// <param name="stop">The worker is being disposed of.</param>
+/// <summary>
+/// Runs the application's hooks, such as <c>OnDead</c>, in the background, so that a slow hook does not delay the
+/// worker.
+/// </summary>
+/// <param name="most">How many hooks may run at once. The start of a further one waits.</param>
+/// <param name="stopTimeout">How long a stopping worker waits for hooks that ignore their token.</param>
+/// <param name="stop">Cancelled when the worker is disposed of.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The fields hold no handle, and a late hook must find them.")]
 internal sealed class RunningHooks(int most, TimeSpan stopTimeout, CancellationToken stop)
 {
@@ -14,7 +17,10 @@ internal sealed class RunningHooks(int most, TimeSpan stopTimeout, CancellationT
 
     public bool IsIdle => free.CurrentCount == most;
 
-    /// <summary>The hook must not throw. A token that is cancelled reaches the hook, and does not prevent its call.</summary>
+    /// <summary>
+    /// Waits for a free place, and starts a hook without waiting for its end. The hook must not throw. If
+    /// <paramref name="token"/> is cancelled, the hook is still called, with a cancelled token.
+    /// </summary>
     public async Task StartAsync(Func<CancellationToken, Task> hook, CancellationToken token)
     {
         if (await TryEnterAsync().ConfigureAwait(false))
@@ -23,7 +29,7 @@ internal sealed class RunningHooks(int most, TimeSpan stopTimeout, CancellationT
         }
     }
 
-    /// <summary>Ends after the stop, when all hooks have ended or the timeout is over.</summary>
+    /// <summary>Waits for the stop of the worker, and then until all hooks have ended or the timeout is over.</summary>
     public async Task DrainAsync()
     {
         await Task.Delay(Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -34,7 +40,10 @@ internal sealed class RunningHooks(int most, TimeSpan stopTimeout, CancellationT
             taken++;
         }
 
-        _ = taken > 0 ? free.Release(taken) : 0;
+        if (taken > 0)
+        {
+            free.Release(taken);
+        }
     }
 
     private async Task<bool> TryEnterAsync()

@@ -2,22 +2,33 @@ using static Loom.LowLevel.Conditions;
 
 namespace Loom.Jobs;
 
-/// <summary>Pulls back the next time of a schedule that lies too far ahead, because a date was wrong (J10).</summary>
+/// <summary>Finds schedules whose next time lies too far ahead, and moves that time back (rule J10).</summary>
+/// <remarks>
+/// If the cluster's date was far ahead when a schedule last fired, its next time is far ahead too. Once the date is
+/// corrected, the schedule would be silent until then.
+/// </remarks>
 internal sealed class ScheduleRepair(WorkerParts worker)
 {
     /// <summary>
-    /// After a pause of its machine, a worker's date is behind until its server next responds. It must not pull a right
-    /// time back meanwhile, because that time would fall due twice.
+    /// How long a next time must look wrong before it is moved back. After a pause of its machine, a worker's date is
+    /// behind until its server next responds. If the worker moved a correct time back meanwhile, that time would be due
+    /// twice.
     /// </summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan WaitBeforeRepair = TimeSpan.FromSeconds(15);
 
-    // Each version of a schedule up to this revision had a right next time at this date, the latest so far.
+    // All schedules up to this revision had a correct next time at this date, which is the latest so far. They need no
+    // new check unless the date goes back.
     private (long Revision, DateTimeOffset Date) checkedUpTo;
     private long? suspectSince;
 
-    /// <summary>When to ask again. Null: not before a schedule changes.</summary>
+    /// <summary>
+    /// When <see cref="WritesFor"/> must be called again, or null if that is not needed before a schedule changes.
+    /// </summary>
     public DateTimeOffset? DueAt { get; private set; }
 
+    /// <summary>
+    /// Checks the schedules, and returns a correcting write for each wrong one once the wait is over.
+    /// </summary>
     public List<(Transaction Write, (JobSchedule, long) Version)> WritesFor(
         (JobSchedule Schedule, long Revision)[] all,
         DateTimeOffset now
@@ -36,12 +47,14 @@ internal sealed class ScheduleRepair(WorkerParts worker)
         {
             long newest = all.Select(one => one.Revision).DefaultIfEmpty().Max();
             checkedUpTo = (newest, known == 0 || now > checkedUpTo.Date ? now : checkedUpTo.Date);
-            (suspectSince, DueAt) = (null, null);
+            suspectSince = null;
+            DueAt = null;
             return [];
         }
 
         TimeProvider time = worker.Store.Time;
-        TimeSpan left = Patience - time.GetElapsedTime(suspectSince ??= time.GetTimestamp());
+        suspectSince ??= time.GetTimestamp();
+        TimeSpan left = WaitBeforeRepair - time.GetElapsedTime(suspectSince.Value);
         if (left > TimeSpan.Zero)
         {
             DueAt = now + left;
@@ -49,7 +62,8 @@ internal sealed class ScheduleRepair(WorkerParts worker)
         }
 
         // A write may be refused. The next try then comes after the same wait.
-        (suspectSince, DueAt) = (time.GetTimestamp(), now + Patience);
+        suspectSince = time.GetTimestamp();
+        DueAt = now + WaitBeforeRepair;
         return [.. wrong.Select(one => (Write(one.Schedule, one.Revision, one.Right), (one.Schedule, one.Revision)))];
     }
 
@@ -61,7 +75,8 @@ internal sealed class ScheduleRepair(WorkerParts worker)
         }
         catch (ArgumentException)
         {
-            // A worker that knows the time zone checks it. This one says so when the schedule is due.
+            // This machine does not know the time zone, so it leaves the check to a worker that does. It logs the error
+            // when the schedule is due.
             return null;
         }
     }

@@ -1,13 +1,19 @@
 namespace Loom.Jobs;
 
-/// <summary>Enqueues the jobs of schedules that are due, all in few entries.</summary>
+/// <summary>
+/// Enqueues the jobs of the schedules that are due, batched into few entries of the log. Every worker does this, and
+/// <see cref="Timetable.Fire"/> lets only one of them succeed.
+/// </summary>
 internal sealed class Scheduler(WorkerParts worker)
 {
-    // When to try again for a version of a schedule that was refused. The other schedules go on meanwhile.
+    // When to retry each version of a schedule that could not be fired. The other schedules keep running meanwhile.
     private readonly Dictionary<(string Name, long ModRevision), DateTimeOffset> notBefore = [];
     private readonly ScheduleRepair repair = new(worker);
 
-    /// <summary>Returns when to look again, unless a schedule changes before. One that was fired changes.</summary>
+    /// <summary>
+    /// Fires the schedules that are due. Returns when to call this again unless a schedule changes first, or null if
+    /// there is no such time. Firing a schedule changes it, and so causes the next call.
+    /// </summary>
     public async Task<DateTimeOffset?> FireDueAsync(DateTimeOffset now, CancellationToken stop)
     {
         foreach (((string, long) version, _) in notBefore.Where(pause => pause.Value <= now).ToList())

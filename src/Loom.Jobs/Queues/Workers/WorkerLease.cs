@@ -6,9 +6,14 @@ using Loom.Store.Locks;
 namespace Loom.Jobs;
 
 /// <summary>
-/// The key by which others know that a worker lives, and its lease. A new lease takes the key over before the lost one
-/// is revoked. So an outage of the quorum does not look like the worker's death (J4).
+/// Keeps the key by which other workers know that this one is alive, and the lease that this key is attached to.
 /// </summary>
+/// <remarks>
+/// <para>Claims have no lease of their own. They name their worker, and when its key disappears, any other worker takes
+/// its jobs over. So one renewal keeps all claims of a worker.</para>
+/// <para>If the lease is lost, the key is put under a new lease before the old one is revoked. So an outage of the
+/// quorum does not look like the death of the worker, and does not count against its jobs (rule J4).</para>
+/// </remarks>
 internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptions options) : IAsyncDisposable
 {
     private readonly AsyncLock turn = AsyncLock.Exclusive();
@@ -18,7 +23,10 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
 
     public long WorkerId { get; } = Random.Shared.NextInt64(1, long.MaxValue);
 
-    /// <summary>The lease for a new claim.</summary>
+    /// <summary>
+    /// Returns the lease for a new claim. If the worker has no live lease, it first gets one, and puts its key under
+    /// it.
+    /// </summary>
     public async ValueTask<Registration> ForClaimAsync(CancellationToken token)
     {
         if (current is { Lease.Lives: true } living)
@@ -36,7 +44,10 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
         return current!;
     }
 
-    /// <summary>Replaces each lease that is lost. Under a test's clock a worker has one only for work, so days pass quickly.</summary>
+    /// <summary>
+    /// Replaces the lease whenever it is lost, until the worker stops. Under a test's clock, a worker gets a lease only
+    /// for a claim, so that idle days pass quickly and without renewals.
+    /// </summary>
     public async Task KeepAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -44,23 +55,24 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
             AsyncStateTracker.Token seen = lost.CurrentState;
             try
             {
-                _ =
-                    current is null && store.Time is IBrakedClock
-                        ? null
-                        : await ForClaimAsync(stop).ConfigureAwait(false);
+                if (current is not null || store.Time is not IBrakedClock)
+                {
+                    await ForClaimAsync(stop).ConfigureAwait(false);
+                }
+
                 await lost.WaitNextAsync(seen, stop).ConfigureAwait(false);
             }
-            // The next claim meets the same fault, and reports it.
+            // We only retry here. The next claim meets the same error, and reports it.
             catch (Exception exception)
             {
-                bool passes = exception is LoomException { MayRetryIfIdempotent: true };
-                await Task.Delay(passes ? IdempotentRetry.Pause : IdempotentRetry.AfterRefusal, stop)
+                bool isTransient = exception is LoomException { MayRetryIfIdempotent: true };
+                await Task.Delay(isTransient ? IdempotentRetry.Pause : IdempotentRetry.AfterRefusal, stop)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
 
-    /// <summary>Gives the lease back until the next claim.</summary>
+    /// <summary>Revokes the lease, which deletes the worker's key. The next claim gets a new lease.</summary>
     public async ValueTask ReleaseAsync()
     {
         using AsyncLock.Scope held = await turn.AcquireAsync(CancellationToken.None).ConfigureAwait(false);
@@ -75,7 +87,8 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
 
     private ValueTask ReplaceAsync(Registration? next)
     {
-        (Registration? old, current) = (current, next);
+        Registration? old = current;
+        current = next;
         _ = next?.Lease.Lost.UnsafeRegister(static tracker => ((AsyncStateTracker)tracker!).TryAdvance(), lost);
         return old?.Lease.DisposeAsync() ?? default;
     }
@@ -87,7 +100,7 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
             .ConfigureAwait(false);
         try
         {
-            // After the grant: a member without a state knows neither its epoch nor its name.
+            // Ask only after the grant, because a member that has no state yet knows neither its epoch nor its name.
             StoreInfo info = await store.GetInfoAsync(token).ConfigureAwait(false);
             string process = $"{Environment.MachineName}:{Environment.ProcessId}";
             JobWorkerInfo self = new()
@@ -114,5 +127,8 @@ internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptio
         }
     }
 
+    /// <summary>
+    /// One lease of the worker, with the worker's name and the cluster's epoch at the time of its grant.
+    /// </summary>
     public sealed record Registration(RenewedLease Lease, string Name, long Epoch);
 }

@@ -3,11 +3,16 @@ using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 namespace Loom.Jobs;
 
 /// <summary>
-/// The jobs that one runner is claiming, running or ending. A job that must run alone gets no other beside it (J4).
-/// A job whose handler has returned leaves its place while its completion is under way, and as many may be.
+/// Counts the jobs that one worker is claiming, running or ending, to tell how many more it may claim. It is
+/// thread-safe.
 /// </summary>
-/// <param name="changed">Advances when a full runner has space again, and when the last job has left.</param>
-/// <param name="capacity">The most handlers at a time.</param>
+/// <remarks>
+/// A job that must run alone takes all places, so that no other job starts beside it (rule J4). A job whose handler has
+/// returned frees its place while its end is being written. Up to <paramref name="capacity"/> jobs may be ending in
+/// that way, and further ones count as running.
+/// </remarks>
+/// <param name="changed">Advances when a full worker has room again, and when the last job has left.</param>
+/// <param name="capacity">How many handlers may run at once.</param>
 internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
 {
     private readonly Lock gate = new();
@@ -40,7 +45,10 @@ internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
 
     public void Leave(bool wasAlone) => Add(wasAlone ? -capacity : -1, 0);
 
-    /// <summary>For a job that is not alone. <see cref="LeaveEnded"/> follows, in place of <see cref="Leave"/>.</summary>
+    /// <summary>
+    /// Frees the place of a job whose handler has returned, and counts the job as ending. It must not be running alone.
+    /// Call <see cref="LeaveEnded"/> afterwards, in place of <see cref="Leave"/>.
+    /// </summary>
     public void BeginEnding() => Add(-1, 1);
 
     public void LeaveEnded() => Add(0, -1);
@@ -51,7 +59,8 @@ internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
         lock (gate)
         {
             bool wasFull = Free <= 0;
-            (running, ending) = (running + toRunning, ending + toEnding);
+            running += toRunning;
+            ending += toEnding;
             wakes = IsIdle || (wasFull && Free > 0);
         }
 

@@ -2,7 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;
 
-/// <summary>What a worker and its claims share.</summary>
+/// <summary>
+/// The objects that the loops and the claims of one worker share, and the decisions that depend on the worker's
+/// options: retention and backoff.
+/// </summary>
 internal sealed record WorkerParts(
     ILoomStore Store,
     JobQueue Queue,
@@ -17,26 +20,40 @@ internal sealed record WorkerParts(
 
     public long Id => Lease.WorkerId;
 
-    /// <inheritdoc cref="Journal.IsShortOfSpace"/>
+    /// <summary>
+    /// Whether the store has refused the last new journal entry of this worker for lack of space (see
+    /// <see cref="Journal.IsShortOfSpace"/>).
+    /// </summary>
     public bool IsShortOfSpace { get; set; }
 
     public ReplayCache Replays { get; } = new();
 
     public SharedEntries Shared { get; } = new(JobReads.RunnerOf(Store, null));
 
-    /// <summary>The job as it stands now. If it is dead or cancelled, it has the time at which it is forgotten.</summary>
-    /// <remarks>A job that still owes an undo is the only record of that, so it stays. The parent of a child has its own.</remarks>
-    public JobRecord Kept(JobRecord job, DateTimeOffset now) =>
-        (job = job.Settled(now))
-            is { State: JobState.Dead or JobState.Cancelled, ExpiresAt: null }
-                and not { AwaitsUndo: true, ParentData: null }
-            ? job with
-            {
-                ExpiresAt = (job.EndedAt ?? now) + Options.DeadRetention,
-            }
-            : job;
+    /// <summary>
+    /// Returns a record after <see cref="JobRecord.Settled"/>. If the job is then dead or cancelled, the record also
+    /// gets the time at which it expires.
+    /// </summary>
+    /// <remarks>
+    /// A job that still needs an undo does not expire, because it is the only record of that need. A child does expire,
+    /// because its parent's journal has that record.
+    /// </remarks>
+    public JobRecord Kept(JobRecord job, DateTimeOffset now)
+    {
+        JobRecord settled = job.Settled(now);
+        bool needsExpiry = settled is { State: JobState.Dead or JobState.Cancelled, ExpiresAt: null };
+        bool mustStay = settled is { AwaitsUndo: true, ParentData: null };
+        if (!needsExpiry || mustStay)
+        {
+            return settled;
+        }
 
-    /// <summary>This worker has put a job aside. Never throws.</summary>
+        return settled with { ExpiresAt = (settled.EndedAt ?? now) + Options.DeadRetention };
+    }
+
+    /// <summary>
+    /// Logs that this worker has marked a job as dead, and calls the <c>OnDead</c> hook. It never throws.
+    /// </summary>
     public async Task DiedAsync(string id, JobRecord record, CancellationToken token)
     {
         JobInfo job = record.ToInfo(Keys.Queue, id);
@@ -52,7 +69,9 @@ internal sealed record WorkerParts(
         }
     }
 
-    /// <summary>The time of the next attempt of a job, a step or an undo. Null: it has failed for good.</summary>
+    /// <summary>
+    /// Returns when the next attempt of a job, a step or an undo may start, or null if it has failed for good.
+    /// </summary>
     public DateTimeOffset? RetryAt(JobInfo job, Exception? failure)
     {
         if (job.Attempts >= job.MaxAttempts || failure is JobFailedException)
@@ -69,7 +88,7 @@ internal sealed record WorkerParts(
                     : null;
             }
         }
-        // As above.
+        // If the application's policy throws, the default backoff applies.
         catch (Exception exception)
         {
             Log.JobHookFailed(exception, nameof(Options.RetryPolicy), job.Id, Keys.Queue);

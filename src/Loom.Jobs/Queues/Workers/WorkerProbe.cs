@@ -2,20 +2,28 @@ using Loom.Store.Locks;
 
 namespace Loom.Jobs;
 
-/// <summary>Tells a test's clock whether a worker has work now, and when it has its next.</summary>
+/// <summary>Tells a test's clock whether a worker has work now, and when it will next have some.</summary>
+/// <remarks>
+/// A worker runs on its own threads, so a test's clock could run ahead of it. The clock therefore asks before each
+/// step. A worker counts as idle only if its view has caught up with the store, its loops are asleep, and the store has
+/// not changed during the check.
+/// </remarks>
 internal sealed class WorkerProbe(WorkerParts worker, QueueWatch watch, QueueUpkeep upkeep, IdleWait claims)
     : IBackgroundWork
 {
     private long caughtUpAt;
 
-    /// <summary>Null: the worker's caller claims and runs the jobs.</summary>
+    /// <summary>
+    /// The jobs that the worker's runner is running. It is null if there is no runner, because the worker's caller
+    /// claims and runs the jobs itself.
+    /// </summary>
     public WorkerLoad? Load { get; set; }
 
     public async ValueTask<DateTimeOffset> IdleUntilAsync(bool withHandlers)
     {
         try
         {
-            // A worker without a quorum does nothing, however long the clock waits.
+            // A worker without a quorum can do nothing, so the clock must not wait for it.
             if (watch.IsStalled || upkeep.IsStalled || (withHandlers && await IsCutOffAsync().ConfigureAwait(false)))
             {
                 return DateTimeOffset.MaxValue;
@@ -38,7 +46,11 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueWatch watch, QueueUpk
                 await worker.Lease.ReleaseAsync().ConfigureAwait(false);
             }
 
-            until = withHandlers && Load is not null && claim < until ? claim : until;
+            if (withHandlers && Load is not null && claim < until)
+            {
+                until = claim;
+            }
+
             return await RevisionAsync().ConfigureAwait(false) == revision ? until : DateTimeOffset.MinValue;
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
@@ -50,7 +62,10 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueWatch watch, QueueUpk
     private async ValueTask<bool> IsCutOffAsync() =>
         !(await worker.Store.GetInfoAsync().ConfigureAwait(false)).HasQuorum;
 
-    /// <summary>No key was put behind the view's revision, and none has left.</summary>
+    /// <summary>
+    /// Returns whether the view is up to date: no live key was put after the view's revision, and none that the view
+    /// has was deleted.
+    /// </summary>
     private async ValueTask<bool> HasCaughtUpAsync()
     {
         JobKeys keys = worker.Keys;
