@@ -5,10 +5,11 @@ using System.Diagnostics.CodeAnalysis;
 namespace Loom.LowLevel;
 
 /// <summary>
-/// The left side of a condition on a number. There are no ≤ and ≥ in the protocol: use &lt; and &gt;.
+/// The left side of a condition on a number, such as a key's version. The protocol has no ≤ and ≥, so use &lt; and
+/// &gt;.
 /// </summary>
 [SuppressMessage("Usage", "CA2231", Justification = "the operators build conditions, they do not compare operands")]
-// the operators build conditions: equality of the struct itself stays the default
+// The operators build conditions, so the struct keeps its default equality.
 public readonly struct CompareNumber
 {
     private readonly KeyRange range;
@@ -20,34 +21,34 @@ public readonly struct CompareNumber
         this.target = target;
     }
 
-    /// <summary>Equal.</summary>
+    /// <summary>Creates the condition that the key's number equals <paramref name="right"/>.</summary>
     public static Compare operator ==(CompareNumber left, long right) => left.With(CompareOperator.Equal, right);
 
-    /// <summary>Not equal.</summary>
+    /// <summary>Creates the condition that the key's number differs from <paramref name="right"/>.</summary>
     public static Compare operator !=(CompareNumber left, long right) => left.With(CompareOperator.NotEqual, right);
 
-    /// <summary>Less.</summary>
+    /// <summary>Creates the condition that the key's number is less than <paramref name="right"/>.</summary>
     public static Compare operator <(CompareNumber left, long right) => left.With(CompareOperator.Less, right);
 
-    /// <summary>Greater.</summary>
+    /// <summary>Creates the condition that the key's number is greater than <paramref name="right"/>.</summary>
     public static Compare operator >(CompareNumber left, long right) => left.With(CompareOperator.Greater, right);
 
-    /// <summary>Equal to a revision.</summary>
+    /// <summary>Creates the condition that the key's revision equals <paramref name="right"/>.</summary>
     public static Compare operator ==(CompareNumber left, Revision right) => left == right.Number;
 
-    /// <summary>Not equal to a revision.</summary>
+    /// <summary>Creates the condition that the key's revision differs from <paramref name="right"/>.</summary>
     public static Compare operator !=(CompareNumber left, Revision right) => left != right.Number;
 
-    /// <summary>Less than a revision.</summary>
+    /// <summary>Creates the condition that the key's revision is older than <paramref name="right"/>.</summary>
     public static Compare operator <(CompareNumber left, Revision right) => left < right.Number;
 
-    /// <summary>Greater than a revision.</summary>
+    /// <summary>Creates the condition that the key's revision is newer than <paramref name="right"/>.</summary>
     public static Compare operator >(CompareNumber left, Revision right) => left > right.Number;
 
-    /// <summary>The key has this lease.</summary>
+    /// <summary>Creates the condition that the key has this lease.</summary>
     public static Compare operator ==(CompareNumber left, LeaseId right) => left == right.Number;
 
-    /// <summary>The key does not have this lease.</summary>
+    /// <summary>Creates the condition that the key does not have this lease.</summary>
     public static Compare operator !=(CompareNumber left, LeaseId right) => left != right.Number;
 
     private Compare With(CompareOperator result, long number) => new(range, target, result, number);

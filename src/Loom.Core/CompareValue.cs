@@ -6,7 +6,8 @@ using Loom.Store.Model;
 namespace Loom.LowLevel;
 
 /// <summary>
-/// The left side of a condition on a value: bytes compare as unsigned, a prefix before what it begins.
+/// The left side of a condition on a key's value. Values are compared as unsigned bytes, and a value sorts before any
+/// longer one that starts with it.
 /// </summary>
 [SuppressMessage("Usage", "CA2231", Justification = "the operators build conditions, they do not compare operands")]
 public readonly struct CompareValue
@@ -15,25 +16,30 @@ public readonly struct CompareValue
 
     internal CompareValue(KeyRange range) => this.range = range;
 
-    /// <summary>Equal.</summary>
+    /// <summary>Creates the condition that the value equals these bytes.</summary>
     public static Compare operator ==(CompareValue left, ReadOnlyMemory<byte> right) =>
         left.With(CompareOperator.Equal, right);
 
-    /// <summary>Not equal (and the key exists).</summary>
+    /// <summary>Creates the condition that the key exists and its value differs from these bytes.</summary>
     public static Compare operator !=(CompareValue left, ReadOnlyMemory<byte> right) =>
         left.With(CompareOperator.NotEqual, right);
 
-    /// <summary>Equal to a text, as a put stores it. For a JSON string that another client wrote, compare bytes.</summary>
+    /// <summary>
+    /// Creates the condition that the value equals a text, as a put stores it. For a JSON string that another client
+    /// wrote, compare bytes.
+    /// </summary>
     public static Compare operator ==(CompareValue left, string right) => left == Bytes.Strict.GetBytes(right);
 
-    /// <summary>Not equal to a text, as a put stores it (and the key exists).</summary>
+    /// <summary>
+    /// Creates the condition that the key exists and its value differs from a text, as a put stores it.
+    /// </summary>
     public static Compare operator !=(CompareValue left, string right) => left != Bytes.Strict.GetBytes(right);
 
-    /// <summary>Less.</summary>
+    /// <summary>Creates the condition that the value sorts before these bytes.</summary>
     public static Compare operator <(CompareValue left, ReadOnlyMemory<byte> right) =>
         left.With(CompareOperator.Less, right);
 
-    /// <summary>Greater.</summary>
+    /// <summary>Creates the condition that the value sorts after these bytes.</summary>
     public static Compare operator >(CompareValue left, ReadOnlyMemory<byte> right) =>
         left.With(CompareOperator.Greater, right);
 

@@ -3,66 +3,74 @@ using System.Text;
 namespace Loom.LowLevel;
 
 /// <summary>
-/// Writes the conditions for <c>TransactAsync</c>, as in <c>When(Conditions.ModRevision(key) == pair.ModRevision)</c>.
-/// A key that does not exist has version, revisions and lease 0; it fails every condition on its value.
+/// Builds the conditions for <c>TransactAsync</c>, as in <c>When(Conditions.ModRevision(key) == pair.ModRevision)</c>.
+/// For a key that does not exist, the version, both revisions and the lease are 0, and every condition on its value
+/// fails.
 /// </summary>
 public static class Conditions
 {
-    /// <summary>The version of a key: 1 at creation, plus one per put; 0 when it does not exist.</summary>
+    /// <summary>
+    /// Starts a condition on a key's version, which is 1 at its creation, grows by one with each put, and is 0 if the
+    /// key does not exist.
+    /// </summary>
     public static CompareNumber Version(ReadOnlyMemory<byte> key) => new(KeyRange.Single(key), CompareTarget.Version);
 
-    /// <summary>The revision at which a key was created; 0 when it does not exist.</summary>
+    /// <summary>
+    /// Starts a condition on the revision at which a key was created, which is 0 if the key does not exist.
+    /// </summary>
     public static CompareNumber CreateRevision(ReadOnlyMemory<byte> key) =>
         new(KeyRange.Single(key), CompareTarget.Create);
 
-    /// <summary>The revision of the last change of a key; 0 when it does not exist.</summary>
+    /// <summary>
+    /// Starts a condition on the revision of a key's last change, which is 0 if the key does not exist.
+    /// </summary>
     public static CompareNumber ModRevision(ReadOnlyMemory<byte> key) => new(KeyRange.Single(key), CompareTarget.Mod);
 
-    /// <summary>The lease of a key; 0 when none.</summary>
+    /// <summary>Starts a condition on a key's lease, which is 0 if the key has none.</summary>
     public static CompareNumber Lease(ReadOnlyMemory<byte> key) => new(KeyRange.Single(key), CompareTarget.Lease);
 
-    /// <summary>The value of a key.</summary>
+    /// <summary>Starts a condition on a key's value.</summary>
     public static CompareValue Value(ReadOnlyMemory<byte> key) => new(KeyRange.Single(key));
 
-    /// <summary>The version of a key (UTF-8).</summary>
+    /// <summary>Starts a condition on the version of a key that is given as text (UTF-8).</summary>
     public static CompareNumber Version(string key) => Version(Encoding.UTF8.GetBytes(key));
 
-    /// <summary>The create revision of a key (UTF-8).</summary>
+    /// <summary>Starts a condition on the create revision of a key that is given as text (UTF-8).</summary>
     public static CompareNumber CreateRevision(string key) => CreateRevision(Encoding.UTF8.GetBytes(key));
 
-    /// <summary>The mod revision of a key (UTF-8).</summary>
+    /// <summary>Starts a condition on the mod revision of a key that is given as text (UTF-8).</summary>
     public static CompareNumber ModRevision(string key) => ModRevision(Encoding.UTF8.GetBytes(key));
 
-    /// <summary>The lease of a key (UTF-8).</summary>
+    /// <summary>Starts a condition on the lease of a key that is given as text (UTF-8).</summary>
     public static CompareNumber Lease(string key) => Lease(Encoding.UTF8.GetBytes(key));
 
-    /// <summary>The value of a key (UTF-8).</summary>
+    /// <summary>Starts a condition on the value of a key that is given as text (UTF-8).</summary>
     public static CompareValue Value(string key) => Value(Encoding.UTF8.GetBytes(key));
 
     /// <summary>
-    /// The versions of all keys of a range: the condition must hold for each; an empty range counts as one key that
+    /// Starts a condition that must hold for the version of each key in a range. An empty range counts as one key that
     /// does not exist.
     /// </summary>
     public static CompareNumber Version(KeyRange range) => new(range, CompareTarget.Version);
 
-    /// <summary>The create revisions of all keys of a range.</summary>
+    /// <summary>Starts a condition that must hold for the create revision of each key in a range.</summary>
     public static CompareNumber CreateRevision(KeyRange range) => new(range, CompareTarget.Create);
 
-    /// <summary>The mod revisions of all keys of a range.</summary>
+    /// <summary>Starts a condition that must hold for the mod revision of each key in a range.</summary>
     public static CompareNumber ModRevision(KeyRange range) => new(range, CompareTarget.Mod);
 
-    /// <summary>The values of all keys of a range.</summary>
+    /// <summary>Starts a condition that must hold for the value of each key in a range.</summary>
     public static CompareValue Value(KeyRange range) => new(range);
 
-    /// <summary>The key exists.</summary>
+    /// <summary>Creates the condition that a key exists.</summary>
     public static Compare Exists(ReadOnlyMemory<byte> key) => CreateRevision(key) > 0;
 
-    /// <summary>The key exists (UTF-8).</summary>
+    /// <summary>Creates the condition that a key, given as text (UTF-8), exists.</summary>
     public static Compare Exists(string key) => CreateRevision(key) > 0;
 
-    /// <summary>The key does not exist.</summary>
+    /// <summary>Creates the condition that a key does not exist.</summary>
     public static Compare Missing(ReadOnlyMemory<byte> key) => CreateRevision(key) == 0;
 
-    /// <summary>The key does not exist (UTF-8).</summary>
+    /// <summary>Creates the condition that a key, given as text (UTF-8), does not exist.</summary>
     public static Compare Missing(string key) => CreateRevision(key) == 0;
 }

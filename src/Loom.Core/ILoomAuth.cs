@@ -149,7 +149,8 @@ public interface ILoomAuth
     /// <param name="password">The password of the user.</param>
     /// <param name="origin">Where the caller comes from, such as its address. Checking a password takes tens of
     /// milliseconds of a core, so origins take turns, and a flood of logins from one delays no other.</param>
-    /// <param name="cancellationToken">The caller has left, so its password is no longer checked.</param>
+    /// <param name="cancellationToken">Signals that the caller has left, so that its password is no longer
+    /// checked.</param>
     internal Task<AuthToken> AuthenticateAsync(
         string user,
         string password,

@@ -3,9 +3,9 @@ using Loom.Store.Model;
 namespace Loom;
 
 /// <summary>
-/// Leases, as in etcd. Keys that are put with a lease are deleted together when it is revoked, or when it is not renewed
-/// in time. So a server can publish a key that disappears when the server dies. If a key only has to expire, put it
-/// with a time to live instead. Safe from any thread.
+/// Leases, as in etcd. Keys that are put with a lease are deleted together when it is revoked, or when it is not
+/// renewed in time. So a server can publish a key that disappears when the server dies. If a key only has to expire,
+/// put it with a time to live instead. Safe from any thread.
 /// </summary>
 /// <remarks>
 /// <para>A lease never expires early, whichever member leads, restarts, pauses or sets its date. It expires late: a
@@ -19,8 +19,9 @@ public interface ILoomLeases
 {
     /// <summary>Creates a lease. It expires unless you call <see cref="KeepAliveAsync"/> again and again.</summary>
     /// <param name="timeToLive">
-    /// How long the lease lasts without a renewal. It is rounded up to whole seconds. It is also raised to one and a half
-    /// election timeouts (2 s by default), because a shorter lease could not be renewed through a change of leader.
+    /// How long the lease lasts without a renewal. It is rounded up to whole seconds. It is also raised to one and a
+    /// half election timeouts (2 s by default), because a shorter lease could not be renewed through a change of
+    /// leader.
     /// </param>
     /// <param name="id">The id that the lease should have. By default Loom chooses a random one.</param>
     /// <param name="cancellationToken">Stops the waiting, not the grant.</param>
@@ -47,8 +48,11 @@ public interface ILoomLeases
     /// <exception cref="LoomException">LeaseNotFound, if the lease has ended already.</exception>
     Task<Revision> RevokeAsync(LeaseId id, CancellationToken cancellationToken = default);
 
-    /// <summary>Renews a lease once, so that it has its whole time to live again. Call it about three times in that time.</summary>
-    /// <returns>The outcome. If <see cref="LeaseRenewal.Exists"/> is false, the lease has ended and its keys are gone.</returns>
+    /// <summary>
+    /// Renews a lease once, so that it has its whole time to live again. Call it about three times in that time.
+    /// </summary>
+    /// <returns>The outcome. If <see cref="LeaseRenewal.Exists"/> is false, the lease has ended and its keys are
+    /// gone.</returns>
     /// <remarks>
     /// As in etcd, any caller that knows the id may renew a lease, even with an expired token. A refusal would end the
     /// leadership of a healthy holder.
@@ -61,6 +65,8 @@ public interface ILoomLeases
     /// <param name="cancellationToken">Stops the waiting.</param>
     Task<LeaseState> GetAsync(LeaseId id, bool includeKeys = false, CancellationToken cancellationToken = default);
 
-    /// <summary>Lists the ids of all leases, beginning with the one that expires next. The read is linearizable.</summary>
+    /// <summary>
+    /// Lists the ids of all leases, beginning with the one that expires next. The read is linearizable.
+    /// </summary>
     Task<LeaseList> ListAsync(CancellationToken cancellationToken = default);
 }

@@ -6,8 +6,8 @@ namespace Loom;
 
 /// <summary>
 /// A consistent, replicated key-value store: a replica in this process (<c>LoomStore</c>), or a connection to one
-/// (<c>LoomClient</c>). Inject this interface. Records, transactions, locks and jobs all work on it, and it is safe from
-/// any thread.
+/// (<c>LoomClient</c>). Inject this interface. Records, transactions, locks and jobs all work on it, and it is safe
+/// from any thread.
 /// </summary>
 /// <remarks>
 /// <para><b>Durability.</b> When a write has returned, a majority of the voters have flushed it to disk. Every later
@@ -16,15 +16,19 @@ namespace Loom;
 /// a write before you start one that must come after it.</para>
 /// <para><b>Errors.</b> A call that fails throws <see cref="LoomException"/>, whose <see cref="LoomException.Outcome"/>
 /// says whether a write may have been applied. Cancelling a call stops the waiting, not the write. While the store
-/// closes, calls fail with <see cref="LoomErrorCode.Stopped"/>, and afterwards with <see cref="ObjectDisposedException"/>.</para>
-/// <para><b>Memory.</b> Keys and values that you pass as bytes are not copied, so do not change them during the call.</para>
+/// closes, calls fail with <see cref="LoomErrorCode.Stopped"/>, and afterwards with
+/// <see cref="ObjectDisposedException"/>.</para>
+/// <para><b>Memory.</b> Keys and values that you pass as bytes are not copied, so do not change them during the
+/// call.</para>
 /// <para><b>Only Loom implements this interface.</b> A wrapper or a mock could not keep the promises of transactions,
 /// so the interface has internal members. For tests, the package Loom.Testing has a real store in memory. To observe
 /// calls, listen to Loom's traces and metrics.</para>
 /// </remarks>
 public interface ILoomStore : ILoomKeys, IAsyncDisposable
 {
-    /// <summary>Grants, renews and revokes leases. A key that is put with a lease is deleted when that lease ends.</summary>
+    /// <summary>
+    /// Grants, renews and revokes leases. A key that is put with a lease is deleted when that lease ends.
+    /// </summary>
     ILoomLeases Leases { get; }
 
     /// <summary>Manages users, roles and tokens.</summary>
@@ -43,19 +47,29 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// </summary>
     JsonSerializerOptions? JsonOptions { get; }
 
-    /// <summary>The same object for a store and all its views (<see cref="As"/>). State of the process is kept under it.</summary>
+    /// <summary>
+    /// An object that is the same for a store and all its views (<see cref="As"/>). It is the key under which this
+    /// process keeps state for the store, such as its queue of commits.
+    /// </summary>
     internal object Shared { get; }
 
-    /// <summary>The history that revisions belong to. Take it before the read whose result you will rely on.</summary>
+    /// <summary>
+    /// The history to which the store's revisions now belong. It ends if the cluster is restored or goes back to older
+    /// disks. Get it before the read whose result you will rely on.
+    /// </summary>
     internal StoreHistory History { get; }
 
-    /// <summary>The cluster time in nanoseconds. A client returns 0, because it would need a round trip to know it.</summary>
+    /// <summary>
+    /// The cluster time in nanoseconds. A client returns 0, because it would need a round trip to know it.
+    /// </summary>
     internal long ClusterTime { get; }
 
     /// <summary>Whether this store came from <see cref="As"/>, and so calls as another identity.</summary>
     internal bool IsView { get; }
 
-    /// <summary>The meter for what runs on the store, or null if the store measures nothing.</summary>
+    /// <summary>
+    /// The meter for the metrics of code that runs on this store, or null if the store measures nothing.
+    /// </summary>
     internal Meter? Meter { get; }
 
     /// <summary>Streams the changes of a range of keys, with their values as bytes.</summary>
@@ -74,18 +88,21 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// transaction come in the same batch. Every member serves watches, also while the cluster has no quorum.
     /// </summary>
     /// <remarks>
-    /// <para>A watch misses nothing: when a batch arrives, all changes through <see cref="WatchBatch.Revision"/> have been
-    /// delivered, even if the leader has changed or your code reads slowly. To continue after an error, on any member, begin
-    /// at the next revision. That works until that revision is compacted. Do not store a revision to continue after a
-    /// restart: use a <c>LoomSubscription</c>, which holds history back and notices lost writes.</para>
-    /// <para>A watch ends only with an exception. After <see cref="WatchCompactedException"/> (the history is compacted,
-    /// or the cluster was restored), read the keys again and watch from there. After
+    /// <para>A watch misses nothing: when a batch arrives, all changes through <see cref="WatchBatch.Revision"/> have
+    /// been delivered, even if the leader has changed or your code reads slowly. To continue after an error, on any
+    /// member, begin at the next revision. That works until that revision is compacted. Do not store a revision to
+    /// continue after a restart: use a <c>LoomSubscription</c>, which holds history back and notices lost
+    /// writes.</para>
+    /// <para>A watch ends only with an exception. After <see cref="WatchCompactedException"/> (the history is
+    /// compacted, or the cluster was restored), read the keys again and watch from there. After
     /// <see cref="LoomErrorCode.WatchLost"/>, what was delivered may have been wrong. After
-    /// <see cref="LoomErrorCode.Stopped"/> or <see cref="LoomErrorCode.MemberFailed"/>, resume on another member.</para>
-    /// <para>A replica that is cut off delivers nothing until it is back. Set <see cref="WatchQuery.IncludeProgress"/> to
-    /// tell that from a quiet range.</para>
+    /// <see cref="LoomErrorCode.Stopped"/> or <see cref="LoomErrorCode.MemberFailed"/>, resume on another
+    /// member.</para>
+    /// <para>A replica that is cut off delivers nothing until it is back. Set <see cref="WatchQuery.IncludeProgress"/>
+    /// to tell that from a quiet range.</para>
     /// </remarks>
-    /// <exception cref="LoomException">Thrown at once if the query can never work, or this member serves no watches.</exception>
+    /// <exception cref="LoomException">Thrown at once if the query can never work, or this member serves no
+    /// watches.</exception>
     IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default);
 
     /// <summary>
@@ -97,12 +114,13 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
 
     /// <summary>
     /// Returns the revision that the store had at a time, so that you can read the past without knowing a revision. The
-    /// result has no write that was made after that time. It may lack those of the second before, and for a time more than
-    /// an hour ago those of that minute.
+    /// result has no write that was made after that time. It may lack those of the second before, and for a time more
+    /// than an hour ago those of that minute.
     /// </summary>
     /// <param name="time">By the clock <see cref="Time"/>. A time in the future gives the newest revision.</param>
     /// <param name="cancellationToken">Cancels the wait for a quorum.</param>
-    /// <exception cref="LoomException"><see cref="LoomErrorCode.Compacted"/>, if the history does not reach back so far. The message says where it begins.</exception>
+    /// <exception cref="LoomException"><see cref="LoomErrorCode.Compacted"/>, if the history does not reach back so
+    /// far. The message says where it begins.</exception>
     /// <example>
     /// <code>
     /// Revision then = await store.RevisionAtAsync(store.Time.GetUtcNow().AddHours(-1));
@@ -112,13 +130,15 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     ValueTask<Revision> RevisionAtAsync(DateTimeOffset time, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Returns when a revision was made, for example the <see cref="KeyValue.ModRevision"/> of a key. The time may be late
-    /// by a second, and for a revision more than an hour old by a minute.
+    /// Returns when a revision was made, for example the <see cref="KeyValue.ModRevision"/> of a key. The time may be
+    /// late by a second, and for a revision more than an hour old by a minute.
     /// </summary>
     /// <returns>The time, or null if the revision is compacted, does not exist yet, or has no known time.</returns>
     ValueTask<DateTimeOffset?> TimeOfAsync(Revision revision, CancellationToken cancellationToken = default);
 
-    /// <summary>Returns the store's revision, its datacenter, and whether it reaches a quorum. The call needs no quorum.</summary>
+    /// <summary>
+    /// Returns the store's revision, its datacenter, and whether it reaches a quorum. The call needs no quorum.
+    /// </summary>
     /// <remarks>A replica responds at once. A client calls its server, which needs a known user.</remarks>
     ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default);
 
@@ -126,16 +146,16 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// <remarks>
     /// A view costs almost nothing and needs no disposing, so make one for each request. A view whose token was valid
     /// once keeps working after the token has expired, so that a long wait or watch can end well. It stops working when
-    /// the user is deleted, the password changes, or authentication is turned off. After the store has closed, its calls
-    /// fail with <see cref="LoomErrorCode.Stopped"/>. The status of a replica is not authorized: a server that shows it
-    /// to its callers checks them with <see cref="Auth"/> first.
+    /// the user is deleted, the password changes, or authentication is turned off. After the store has closed, its
+    /// calls fail with <see cref="LoomErrorCode.Stopped"/>. The status of a replica is not authorized: a server that
+    /// shows it to its callers checks them with <see cref="Auth"/> first.
     /// </remarks>
     ILoomStore As(LoomIdentity identity);
 
     /// <summary>
-    /// Tells the callers of views apart, with the auth revision that their rights have. While authentication is off, all
-    /// callers of a replica have the empty name.
+    /// Returns the user as whom a view calls, and the auth revision of that user's rights. Together they tell the
+    /// callers of views apart. While authentication is off, all callers of a replica have the empty name.
     /// </summary>
-    /// <returns>The caller, or null if the store does not know it.</returns>
+    /// <returns>The user, or null if the store does not know the caller.</returns>
     internal (string Name, long Rights)? FindUser();
 }

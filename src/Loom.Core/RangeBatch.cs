@@ -3,9 +3,15 @@ namespace Loom;
 /// <summary>Reads several ranges at one revision. Through a client that is one request, if they fit into one.</summary>
 internal static class RangeBatch
 {
+    /// <summary>
+    /// Returns one result for each query. If the server refuses the request as too large, the queries are split into
+    /// halves that read the same revision.
+    /// </summary>
     /// <param name="store">The store.</param>
-    /// <param name="queries">The largest <see cref="RangeQuery.MaxBytes"/> also limits each request.</param>
-    /// <param name="consistency">Of the first request. With a read lease, its scope must have the keys of all queries.</param>
+    /// <param name="queries">The ranges to read. Their largest <see cref="RangeQuery.MaxBytes"/> also limits each
+    /// request.</param>
+    /// <param name="consistency">How fresh the first request must be. With a read lease, its scope must cover the keys
+    /// of all queries.</param>
     /// <param name="ct">Stops the reading.</param>
     public static async ValueTask<RangeResult[]> ReadAsync(
         ILoomStore store,
@@ -32,7 +38,7 @@ internal static class RangeBatch
         catch (LoomException refusal)
             when (refusal.Code is LoomErrorCode.TooManyOperations or LoomErrorCode.ResponseTooLarge)
         {
-            // The server's settings allow less than this.
+            // The server's settings do not allow such a large request or response, so read it in two halves.
             int half = queries.Length / 2;
             RangeResult[] first = await ReadAsync(store, queries[..half], consistency, ct).ConfigureAwait(false);
             RangeQuery[] rest =
@@ -44,7 +50,9 @@ internal static class RangeBatch
         }
     }
 
-    /// <summary>Reads as many of the first queries as fit into <paramref name="maxBytes"/>, and at least one.</summary>
+    /// <summary>
+    /// Reads a prefix of the queries whose results fit into <paramref name="maxBytes"/>, and at least the first query.
+    /// </summary>
     public static async ValueTask<RangeResult[]> ReadFirstAsync(
         ILoomStore store,
         RangeQuery[] queries,

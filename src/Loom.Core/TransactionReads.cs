@@ -6,11 +6,26 @@ using Loom.Store.Transactions;
 namespace Loom;
 
 /// <summary>
-/// The reads of one run of a transaction's function. All see the revision of the first one, and the function's own
-/// writes. Each is noted for the commit (X1, X2). While the function runs, <see cref="Current"/> follows its awaits,
-/// so that a store can send its plain reads here. Safe from any thread.
+/// Serves the reads of one run of a transaction's function, and records them, so that the commit can check that nothing
+/// has changed since (rules X1 and X2). Safe from any thread.
 /// </summary>
-/// <remarks>On a local store, <see cref="PlanAsync"/> and <see cref="RangeNow"/> read before they return. No other method blocks a thread.</remarks>
+/// <remarks>
+/// <para>A function must never see a state that did not exist, although other writers go on while it runs. So its first
+/// read fixes a revision, and all later reads ask the store for that revision. A function may also read through the
+/// store itself, for example in a helper method. Therefore <see cref="Current"/> flows with its awaits, and the store
+/// redirects such reads here.</para>
+/// <para>These invariants hold:</para>
+/// <list type="bullet">
+/// <item>Each read sees that one revision, the values that earlier transactions of its group have written, and the
+/// function's own earlier writes.</item>
+/// <item>Each read of the store at that revision is protected by conditions in <see cref="Set"/>. A read that cannot be
+/// protected throws.</item>
+/// <item>A write that must read first takes its position at once. Later reads and the commit wait for it, and fail if
+/// it fails.</item>
+/// </list>
+/// <para>On a local store, <see cref="PlanAsync"/>, <see cref="RangeNow"/> and <see cref="GetValueNow"/> read before
+/// they return. No other method blocks a thread.</para>
+/// </remarks>
 internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, EarlierWrites? group = null)
 {
     private static readonly AsyncLocal<TransactionReads?> Running = new();
@@ -18,56 +33,85 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     // What the transactions before this one in its group have written. It is null if there are none.
     private readonly EarlierWrites? earlier = group is { IsEmpty: false } ? group : null;
 
-    // The keys that the function has read from those writes. They need no condition, because the group is applied in order.
+    // The keys that the function has read from those writes. They need no condition, because the group is applied in
+    // order.
     private Dictionary<KeyRange, KeyValue?>? inherited;
 
     private volatile bool hasEnded;
     private long revision = group?.Revision ?? 0;
+    // Completes when all writes that must read first are known.
     private Task planned = Task.CompletedTask;
     private ExceptionDispatchInfo? failedWrite;
 
-    /// <summary>The run whose function is the caller. A task that the function has left behind belongs to none.</summary>
+    /// <summary>
+    /// The run to which the calling code belongs, or null outside of a transaction's function. A task that outlives the
+    /// function belongs to no run.
+    /// </summary>
     public static TransactionReads? Current => Running.Value is { hasEnded: false } reads ? reads : null;
 
     public ILoomStore Store => store;
 
-    /// <summary>Guards this object and its transaction: the function may use both from several tasks.</summary>
+    /// <summary>
+    /// The lock that guards this object and its transaction, because the function may use both from several tasks.
+    /// </summary>
     public Lock Gate { get; } = new();
 
+    /// <summary>The conditions that protect the reads made so far.</summary>
     public ReadSet Set { get; } = new();
 
     /// <summary>The writes that the function has made so far, in their order.</summary>
     public WriteList Writes { get; } = new();
 
-    /// <summary>The cursors that pages of this run have returned, each with the place where its first page was read.</summary>
+    /// <summary>
+    /// The cursors that pages of this run have returned, each with the position at which its first page was read.
+    /// </summary>
     public ConcurrentDictionary<string, ReadPosition> Cursors =>
         LazyInitializer.EnsureInitialized(ref field, static () => []);
 
-    /// <summary>The revision of all reads; 0: there was none yet.</summary>
+    /// <summary>The revision at which the run reads, or 0 before its first read.</summary>
     public long Revision => Volatile.Read(ref revision);
 
-    /// <summary>Whether the function sees writes of other calls that are not committed yet (X4).</summary>
+    /// <summary>Whether the function sees uncommitted writes of earlier calls in its group (rule X4).</summary>
     public bool FollowsOthers => earlier is not null;
 
-    /// <summary>A read was tried, so what the function did may rest on a replica that is behind.</summary>
+    /// <summary>
+    /// Whether the function has tried to read. If so, what it did may be based on stale data from this replica.
+    /// </summary>
     public bool HasRead { get; private set; }
 
-    /// <summary>The run does not count: its revision is compacted or lacks an index, or it cannot follow the others of its group.</summary>
+    /// <summary>
+    /// Whether this run must be discarded and the function run again. That is so if its revision is compacted or lacks
+    /// an index, or if it cannot run behind the other calls of its group.
+    /// </summary>
     public bool MustRepeat { get; private set; }
 
-    /// <summary>The function has asked for a later revision than that of the run. No condition can show that this error is true.</summary>
+    /// <summary>
+    /// Whether the function has asked for a later revision than that of the run, and got an error. No condition of the
+    /// commit can show whether that error is justified.
+    /// </summary>
     public bool WasTooOld { get; private set; }
 
-    /// <summary>A read has failed because no server responds. The next one would wait as long, and fail as well.</summary>
+    /// <summary>
+    /// The error of a read that has failed because no server responds, or null. The next read would wait as long, and
+    /// fail too.
+    /// </summary>
     public LoomException? Outage { get; private set; }
 
-    /// <summary>A plain write was refused. The commit fails too, because the function may not have awaited that write.</summary>
+    /// <summary>
+    /// Whether the function has tried to write to the store directly, which was refused. The commit then fails too,
+    /// because the function may not have awaited that write and seen its error.
+    /// </summary>
     public bool TriedToWrite { get; set; }
 
-    /// <summary>Until the calling async method returns, its calls belong to this run, or with null to none.</summary>
+    /// <summary>
+    /// Sets <see cref="Current"/> until the calling async method returns. Pass null to make calls that belong to no
+    /// run.
+    /// </summary>
     public static void Enter(TransactionReads? reads) => Running.Value = reads;
 
-    /// <summary>Refuses a write that a function makes beside its transaction.</summary>
+    /// <summary>
+    /// Throws if the caller is the function of a transaction on this store, which must write through its transaction.
+    /// </summary>
     public static void ThrowIfInside(ILoomStore written)
     {
         if (Current is { } reads && reads.IsOn(written))
@@ -77,7 +121,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    /// <summary>Ends the run when all its writes are planned. Throws the error of the first write that has failed.</summary>
+    /// <summary>
+    /// Waits until all writes of the run are known, and ends the run. If a write has failed, it throws the first such
+    /// error.
+    /// </summary>
     public async ValueTask FinishAsync()
     {
         while (TryEnd() is { } open)
@@ -104,7 +151,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    /// <summary>Where the function is now.</summary>
+    /// <summary>
+    /// Starts a read, and returns the function's current position. It throws if the run has ended, or if
+    /// <paramref name="source"/> is another store.
+    /// </summary>
     public ReadPosition Begin(ILoomStore source)
     {
         lock (Gate)
@@ -117,7 +167,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    /// <summary>The revision of the reads, which is <paramref name="now"/> if there was none yet.</summary>
+    /// <summary>
+    /// Returns the revision of the run. If the run has not read yet, <paramref name="now"/> becomes that revision.
+    /// </summary>
     public Revision Pin(ILoomStore source, Revision now)
     {
         _ = Begin(source);
@@ -126,14 +178,15 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
     }
 
     /// <summary>
-    /// Adds a write that must read first. It takes its place among the writes now, and later reads wait for it. If it fails,
-    /// the whole run fails, because the function may not await it.
+    /// Adds a write that must read first, such as an update. The write takes its position among the writes now, and
+    /// later reads wait for it. If it fails, the whole run fails, because the function may not await it.
     /// </summary>
     public ValueTask<T> PlanAsync<T>(Func<ReadPosition, ValueTask<(Operation Write, T Result)>> plan)
     {
         lock (Gate)
         {
-            // A synchronous read may follow, and must not find this write unknown.
+            // On a local store the write is planned synchronously, because a synchronous read may follow and cannot
+            // wait for it.
             ReadPosition at = Begin(store) with { IsSynchronous = store is ILoomLocalStore };
             Writes.Reserve();
             ValueTask<T> filling = FillAsync(at, plan);
@@ -148,7 +201,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    /// <summary>The lock keeps a write that another thread plans from making this read wait.</summary>
+    /// <summary>
+    /// Reads a range synchronously from a local store. It holds the lock meanwhile, so that no other thread can start
+    /// planning a write for which this read would have to wait.
+    /// </summary>
     public RangeResult RangeNow(ILoomLocalStore source, RangeQuery query)
     {
         lock (Gate)
@@ -157,17 +213,23 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    /// <summary>The mod revision with which the run has read a key. It is 0 if the key was absent, and -1 if it was not read.</summary>
+    /// <summary>
+    /// Returns the mod revision that a key had when the run read it: 0 if the key was absent, and -1 if it was not
+    /// read.
+    /// </summary>
     public long RevisionOf(KeyRange key) =>
         inherited is not null && inherited.TryGetValue(key, out KeyValue? pair)
             ? pair?.ModRevision.Number ?? 0
             : Set.RevisionOf(key);
 
-    /// <summary>Whether the run has read this key, and it had a lease.</summary>
+    /// <summary>Returns whether the run has read this key and found it attached to a lease.</summary>
     public bool HadLease(KeyRange key) =>
         inherited?.GetValueOrDefault(key) is { } pair ? pair.Lease != LeaseId.None : Set.HadLease(key);
 
-    /// <summary>Reads one key for its value alone. So it may be one that an earlier transaction of the group has written.</summary>
+    /// <summary>
+    /// Reads one key for a caller that needs only its value. So the result may come from an earlier transaction of the
+    /// group, whose write has no revision yet.
+    /// </summary>
     public ValueTask<KeyValue?> GetValueAsync(ILoomStore source, ReadOnlyMemory<byte> key, ReadPosition? at) =>
         earlier is not null && source == store && earlier.TryGet(KeyRange.Single(key), out KeyValue? pair)
             ? InheritAsync(KeyRange.Single(key.ToArray()), pair, at ?? Begin(source))
@@ -182,7 +244,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    /// <summary>Reads one key. The run remembers it, because a put of that key will need the old value again.</summary>
+    /// <summary>Reads one key, and caches its value, because a put of that key will need the old value again.</summary>
     /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
     /// <param name="key">The key.</param>
     /// <param name="at">Which of its own writes the read sees. By default it sees all that were made so far.</param>
@@ -210,8 +272,11 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         return (own.Length == 0 ? stored : OwnWrites.Apply(own, range, stored)) is [{ } pair] ? pair : null;
     }
 
+    /// <summary>
+    /// Reads a range at the revision of the run and protects it, or reads it at an older revision that the query names.
+    /// </summary>
     /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
-    /// <param name="query">Sorted by key, unless it reads an older revision.</param>
+    /// <param name="query">What to read. It must be sorted by key, unless it reads an older revision.</param>
     /// <param name="at">Which of its own writes the read sees. By default it sees all that were made so far.</param>
     public async ValueTask<RangeResult> RangeAsync(ILoomStore source, RangeQuery query, ReadPosition? at = null)
     {
@@ -231,14 +296,16 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             throw TransactionErrors.Unprotected("a read of a later revision");
         }
 
-        // History cannot change, so it needs no condition.
+        // History cannot change, so a read of an older revision needs no condition.
         return query.Revision.Number > 0 && query.Revision.Number < Revision
                 ? (await FetchAsync(source, [query], at).ConfigureAwait(false))[0]
             : IsInKeyOrder(query) ? (await ReadAsync(source, [query], at).ConfigureAwait(false))[0]
             : throw TransactionErrors.Unprotected("a read that is filtered by revision or not sorted by key");
     }
 
-    /// <summary>Several reads. They share one request, unless one is of an older revision.</summary>
+    /// <summary>
+    /// Reads several ranges. They share one request, unless one of them is read at an older revision.
+    /// </summary>
     public async ValueTask<RangeResult[]> RangesAsync(ILoomStore source, RangeQuery[] queries, ReadPosition? at = null)
     {
         at ??= Begin(source);
@@ -261,7 +328,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         return results;
     }
 
-    /// <summary>The reads of a read-only transaction that the function has made.</summary>
+    /// <summary>
+    /// Serves a read-only <c>TransactAsync</c> that the function has called, as reads of this run. It must have no
+    /// conditions.
+    /// </summary>
     public async ValueTask<TransactionResult> TransactAsync(ILoomStore source, Transaction transaction)
     {
         if (transaction.Compares.Count > 0)
@@ -286,7 +356,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         };
     }
 
-    /// <summary>Protects a whole range, so that later reads of its keys add no conditions. Any write to it is then a conflict.</summary>
+    /// <summary>
+    /// Protects a whole range, so that later reads of its keys add no conditions. Any write to it is then a conflict.
+    /// </summary>
     public async ValueTask CoverAsync(ILoomStore source, KeyRange range)
     {
         lock (Gate)
@@ -305,14 +377,18 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
-    /// <summary>The revision of this run cannot serve it. The function runs again, even if it catches the error.</summary>
+    /// <summary>
+    /// Marks the run as one to discard, because its revision cannot serve a read. The function runs again, even if it
+    /// catches the error.
+    /// </summary>
     public void Repeat() => MustRepeat = true;
 
+    /// <summary>Adds the conditions for a read, and caches its values if <paramref name="remembers"/> is set.</summary>
     private void Protect(KeyRange seen, IReadOnlyList<KeyValue> pairs, long count, bool remembers)
     {
         lock (Gate)
         {
-            // The commit has taken the conditions, and the function has not awaited this read.
+            // If the function did not await this read, the commit may already have taken the conditions.
             ThrowIfEnded();
             if (Set.Count <= ReadSet.MaxConditions)
             {
@@ -332,6 +408,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         read.IsCompleted ? read.Result : throw new UnreachableException("A local read waits.");
 #pragma warning restore RS0030
 
+    /// <summary>Serves a read of one key from what an earlier transaction of the group has written.</summary>
     private async ValueTask<KeyValue?> InheritAsync(KeyRange key, KeyValue? pair, ReadPosition at)
     {
         await WaitForWritesAsync(at).ConfigureAwait(false);
@@ -352,7 +429,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         return own.Length == 0 ? pair : OwnWrites.Apply(own, key, pair is null ? [] : [pair]).SingleOrDefault();
     }
 
-    /// <summary>The store does not have the writes of the group yet. A read that needs more than their values ends the run.</summary>
+    /// <summary>
+    /// Aborts the run if a write of the group affects one of the queries. The store does not have those writes yet, so
+    /// it would return a wrong result.
+    /// </summary>
     private void RequireUnaffected(RangeQuery[] queries)
     {
         if (earlier is not null && queries.Any(query => earlier.Affects(query.Range)))
@@ -366,7 +446,9 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
 
     private bool IsOn(ILoomStore other) => ReferenceEquals(store, other) || store.Shared == other.Shared;
 
-    /// <summary>Null: the run has ended. Else the writes that it must wait for.</summary>
+    /// <summary>
+    /// Ends the run and returns null if all its writes are known. Otherwise it returns the task to wait for.
+    /// </summary>
     private Task? TryEnd()
     {
         lock (Gate)
@@ -404,6 +486,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
         }
     }
 
+    /// <summary>Fetches ranges, protects them, and applies the function's own writes to the results.</summary>
     private async ValueTask<RangeResult[]> ReadAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
         RangeMerge[] merges = new RangeMerge[queries.Length];
@@ -451,7 +534,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
             TotalCount = pairs.Length,
         };
 
-    /// <summary>Of first reads that run side by side, one sets the revision. The others read again at that one.</summary>
+    /// <summary>
+    /// Reads from the store at the revision of the run. If several first reads run concurrently, one of them sets that
+    /// revision, and the others read again at it.
+    /// </summary>
     private async ValueTask<RangeResult[]> FetchPinnedAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
         RequireUnaffected(queries);
@@ -497,7 +583,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct, E
 
     private async ValueTask<RangeResult[]> FetchAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
-        // The store must not send this read back here.
+        // Leave the run for this call, or the store would redirect the read back here.
         Enter(null);
         return at.IsSynchronous
             ? Array.ConvertAll(queries, ((ILoomLocalStore)source).Range)

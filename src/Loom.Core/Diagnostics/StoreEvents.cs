@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Diagnostics;
 
-/// <summary>Log events of the store (docs/reference/logging.md). Users filter by id: keep ids.</summary>
+/// <summary>
+/// The ids of the store's log events (docs/reference/logging.md). Users filter by id, so never change one.
+/// </summary>
 internal static class StoreEvents
 {
     public static readonly EventId WriteReportFailed = new(3301, nameof(WriteReportFailed));

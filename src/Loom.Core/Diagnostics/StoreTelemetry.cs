@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Loom.Store.Diagnostics;
 
-/// <summary>The name under which a replica, a client and their workers give metrics and spans.</summary>
+/// <summary>The name under which replicas, clients and their workers publish metrics and tracing spans.</summary>
 internal static class StoreTelemetry
 {
     public const string Name = "Loom.Store";

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Configuration;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// The keys that a section of configuration may have, and what each sets. Any other key is a fault, because a misspelt
-/// setting would be a default in silence.
+/// Lists the keys that a section of configuration may have, and what each one sets. Any other key is an error, because
+/// a misspelt setting would silently keep its default.
 /// </summary>
 /// <param name="what">What the section describes, for messages: "a setting of Loom".</param>
 internal sealed class ConfigurationKeys<T>(string what)
@@ -16,18 +16,20 @@ internal sealed class ConfigurationKeys<T>(string what)
 
     public IEnumerable<string> Names => setters.Keys;
 
+    /// <summary>Adds a key that has a single value.</summary>
     /// <param name="name">The key.</param>
-    /// <param name="read">Its text as a value; throws a <see cref="ConfigurationException"/>.</param>
-    /// <param name="set">Takes the value.</param>
+    /// <param name="read">Parses the key's text, or throws a <see cref="ConfigurationException"/>.</param>
+    /// <param name="set">Stores the value in the target.</param>
     public ConfigurationKeys<T> Add<TValue>(
         string name,
         Func<IConfigurationSection, TValue> read,
         Action<T, TValue> set
     ) => Add(name, (section, _) => read(section), set);
 
+    /// <summary>Adds a key that may have a section of its own.</summary>
     /// <param name="name">The key.</param>
-    /// <param name="read">What stands below it as a value; adds to the faults.</param>
-    /// <param name="set">Takes the value.</param>
+    /// <param name="read">Parses what is below the key, and adds its errors to the list.</param>
+    /// <param name="set">Stores the value in the target.</param>
     public ConfigurationKeys<T> Add<TValue>(
         string name,
         Func<IConfigurationSection, List<string>, TValue> read,
@@ -38,11 +40,14 @@ internal sealed class ConfigurationKeys<T>(string what)
         return this;
     }
 
-    /// <summary>Sets what the configuration has. Each fault is a sentence with the path and the fix.</summary>
+    /// <summary>
+    /// Copies the settings of a configuration into <paramref name="target"/>. Each error is a sentence with the path
+    /// and the fix.
+    /// </summary>
     /// <param name="configuration">The section. A whole configuration also holds the keys of others, so only a section
     /// is searched for unknown ones.</param>
-    /// <param name="target">What is set.</param>
-    /// <param name="errors">Gets the faults.</param>
+    /// <param name="target">The object to fill.</param>
+    /// <param name="errors">The list to which errors are added.</param>
     public void Bind(IConfiguration configuration, T target, List<string> errors)
     {
         foreach (IConfigurationSection child in configuration.GetChildren())
@@ -57,7 +62,7 @@ internal sealed class ConfigurationKeys<T>(string what)
                 continue;
             }
 
-            // A key with null is one that is not given.
+            // A key whose value is null counts as not set.
             if (child.Value is null && !child.GetChildren().Any())
             {
                 continue;

@@ -4,16 +4,17 @@ using Loom.Store.Model;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// The keys under a prefix as they are, and what configuration makes of them. Not safe from two threads.
+/// Holds the store's keys and values under a prefix, and turns them into configuration settings. It is not thread-safe.
 /// </summary>
-/// <param name="options">Prefix and separator.</param>
+/// <param name="options">The options, which have the prefix and the separator.</param>
 internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
 {
-    // By the store's keys, in their order, because several of them may be one key of configuration: of those the last
-    // counts, and when it is deleted the one before.
+    // The values by the store's keys, in key order. Several of those keys may be one key of the configuration. The last
+    // of them counts, and when that is deleted, the one before it.
     private SortedDictionary<string, string> values = new(StringComparer.Ordinal);
 
-    /// <summary>Takes all pairs; the first that is no text is the fault, and keeps its last value.</summary>
+    /// <summary>Replaces all keys and values. A key whose new value is no text keeps its last value.</summary>
+    /// <returns>The error of the first key or value that is no text, or null.</returns>
     public LoomException? Replace(IReadOnlyList<KeyValue> pairs)
     {
         SortedDictionary<string, string> before = values;
@@ -32,7 +33,8 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
         return exception;
     }
 
-    /// <summary>Takes a change; one that is no text changes nothing, and is the fault.</summary>
+    /// <summary>Applies one change. A put that is no text changes nothing.</summary>
+    /// <returns>The error of such a put, or null.</returns>
     public LoomException? Take(WatchEvent change)
     {
         switch (change.Kind)

@@ -42,7 +42,10 @@ internal static class ConfigurationValues
             ? (int)value
             : throw Bad(section, "a smaller number");
 
-    /// <summary>A number without a unit is refused: .NET would read it as days.</summary>
+    /// <summary>
+    /// Parses a duration such as <c>5s</c> or <c>00:00:05</c>. A number without a unit is refused, because .NET would
+    /// read it as days.
+    /// </summary>
     public static TimeSpan Duration(IConfigurationSection section)
     {
         string text = Text(section);
@@ -60,7 +63,9 @@ internal static class ConfigurationValues
             ? text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             : [.. section.GetChildren().Select(Text)];
 
-    /// <summary>Tls12 and Tls13, as .NET writes them, or TLS1.2 and TLS1.3, as etcd does.</summary>
+    /// <summary>
+    /// Parses a list of TLS versions: Tls12 and Tls13, as .NET writes them, or TLS1.2 and TLS1.3, as etcd does.
+    /// </summary>
     public static SslProtocols Protocols(IConfigurationSection section) =>
         List(section)
             .Aggregate(SslProtocols.None, (all, name) => all

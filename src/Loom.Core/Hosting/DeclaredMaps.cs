@@ -7,13 +7,17 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// Runs an <see cref="IndexMaintenance"/> for each map that a host has declared on one store. They share one lease, which
-/// tells the other processes that this one is running. It never ends before the host does, and never stops the host.
+/// Runs an <see cref="IndexMaintenance"/> for each map that a host has declared on one store. They share one lease,
+/// which tells the other processes that this one is running. This service never ends before the host does, and never
+/// stops the host.
 /// </summary>
 internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> maps, Task opened, ILoggerFactory? logs)
     : BackgroundService
 {
-    /// <summary>When it has ended, the others may drop an index that only this process has. So it outlasts a short outage.</summary>
+    /// <summary>
+    /// The time to live of the lease. It outlasts a short outage, because once the lease has ended, other processes may
+    /// drop an index that only this process has.
+    /// </summary>
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
@@ -41,7 +45,8 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
         }
     }
 
-    /// <summary>Runs for the life of one lease. Returns whether it got one.</summary>
+    /// <summary>Grants a lease, and maintains the maps until that lease is lost or the host stops.</summary>
+    /// <returns>Whether it got a lease.</returns>
     private async Task<bool> TryRunAsync(CancellationToken stopping)
     {
         try

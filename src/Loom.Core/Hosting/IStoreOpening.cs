@@ -1,6 +1,8 @@
 namespace Loom.Store.Hosting;
 
-/// <summary>A store that its host opens after it has made the services. Workers and leader services wait for it.</summary>
+/// <summary>
+/// A store that its host opens after it has made the services. Workers and leader services wait for it.
+/// </summary>
 internal interface IStoreOpening
 {
     /// <summary>Completes when the store is open. That is after the host's start if the directory was in use.</summary>

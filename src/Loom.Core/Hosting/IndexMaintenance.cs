@@ -8,19 +8,23 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>
-/// Keeps the indexes of one declared map right (X7). It announces which indexes this process has, and stores their
-/// definitions. Of all processes that have an index, the one that has run longest does the work on it (<see cref="IndexWork"/>).
-/// That choice only saves work, so it needs no fence.
-/// </summary>
+/// <summary>Keeps the indexes of one declared map correct, in the background (rule X7).</summary>
+/// <remarks>
+/// It announces which indexes this process has, stores their definitions, and then watches the map's index states,
+/// processes and pending marks. Of all processes that have an index, the one that has run longest does the work on it
+/// (<see cref="IndexWork"/>). That choice only avoids duplicate work, so it needs no fence.
+/// </remarks>
 internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, RenewedLease lease, ILogger? log)
 {
-    /// <summary>It looks at least so often, also if no watch has reported a change.</summary>
+    /// <summary>The map is checked at least this often, also if no watch has reported a change.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Lets the writes of old servers add up, so that one request indexes many.</summary>
+    /// <summary>
+    /// The minimum time between two checks. It lets the writes of old servers add up, so that one request indexes many
+    /// records.
+    /// </summary>
     private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(20);
 
     private readonly Channel<bool> changes = Channel.CreateBounded<bool>(
@@ -34,7 +38,9 @@ internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, Renewed
     ];
     private string? lastError;
 
-    /// <summary>Ends only when the token is cancelled, and throws nothing.</summary>
+    /// <summary>
+    /// Maintains the indexes until the token is cancelled. It logs errors and retries, and never throws.
+    /// </summary>
     public async Task RunAsync(CancellationToken ending)
     {
         map.Declaration!.Suspected += Wake;
@@ -81,7 +87,10 @@ internal sealed class IndexMaintenance(ILoomStore store, MapIndexes map, Renewed
         lastError = error.Message;
     }
 
-    /// <summary>Looks at the map after each change that matters. It ends only with an exception.</summary>
+    /// <summary>
+    /// Checks the map after each change of its index states, processes or pending marks. It ends only with an
+    /// exception.
+    /// </summary>
     private async Task FollowAsync(CancellationToken ending)
     {
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(ending);

@@ -7,13 +7,15 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// The work on one index, in the one process that does it (<see cref="IndexMaintenance"/>). When a process takes that work
-/// over, it compares the index with all records once. In a deployment, that happens just after the last old process has
-/// stopped. So a selector whose result has changed is noticed, even if its text has not.
+/// The work on one index, in the one process that does it (<see cref="IndexMaintenance"/>). When a process takes that
+/// work over, it compares the index with all records once. In a deployment, that happens just after the last old
+/// process has stopped. So a selector whose result has changed is noticed, even if its text has not.
 /// </summary>
 internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout index, ILogger? log)
 {
-    /// <summary>A build that has failed, and the search for duplicates, read the whole map. They repeat no more often.</summary>
+    /// <summary>
+    /// The minimum time before a failed build or a search for duplicates is repeated, because both read the whole map.
+    /// </summary>
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(10);
 
     private readonly IndexBuilder builder = new(store, map, index);
@@ -56,7 +58,7 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
     {
         try
         {
-            // This process may have the cure for what stopped another one.
+            // This process may be able to index what stopped another one, so clear the stored problem.
             if (failedAt is null)
             {
                 await builder.NoteAsync(MapKeys.Problem, null, ct).ConfigureAwait(false);
@@ -87,7 +89,9 @@ internal sealed class IndexWork(ILoomStore store, MapIndexes map, IndexLayout in
         }
     }
 
-    /// <summary>Keeps a problem where queries and the doctor find it, and logs it once. Null says that it is gone.</summary>
+    /// <summary>
+    /// Stores a problem where queries and <c>loom doctor</c> find it, and logs it once. Pass null to clear it.
+    /// </summary>
     private async Task ReportAsync(LoomException? problem, StoredIndex stored, CancellationToken ct)
     {
         await builder.NoteAsync(MapKeys.Problem, problem?.Text, ct).ConfigureAwait(false);

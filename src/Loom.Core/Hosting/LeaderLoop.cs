@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// Stands for election, does the work while it leads, and begins again. What the work throws is logged, and this process
-/// stands again after a pause. Leader services and subscriptions run in it.
+/// Runs work in only one process at a time: it stands for election, does the work while it is the leader, and then
+/// stands again. An exception of the work is logged, and followed by a backoff. Leader services and subscriptions run
+/// in this loop.
 /// </summary>
 internal sealed class LeaderLoop(
     ILoomStore store,
@@ -21,7 +22,9 @@ internal sealed class LeaderLoop(
 
     private readonly ILogger? log = logs?.CreateLogger("Loom.Store.LeaderService");
 
-    /// <summary>The election belongs to one of Loom's own features, so its name may begin with <c>loom/</c>.</summary>
+    /// <summary>
+    /// Whether the election belongs to one of Loom's own features, so that its name may start with <c>loom/</c>.
+    /// </summary>
     public bool IsLoomsOwn { get; init; }
 
     /// <summary>
@@ -30,7 +33,7 @@ internal sealed class LeaderLoop(
     /// </summary>
     public bool ThrowsLastingErrors { get; init; }
 
-    /// <summary>Returns when the token is cancelled.</summary>
+    /// <summary>Runs one term after the other, until the token is cancelled.</summary>
     public async Task RunAsync(CancellationToken stoppingToken)
     {
         TimeSpan pause = options.RestartDelay;
@@ -52,7 +55,9 @@ internal sealed class LeaderLoop(
     private TimeSpan Longer(TimeSpan pause) =>
         pause * 2 < options.MaxRestartDelay ? pause * 2 : options.MaxRestartDelay;
 
-    /// <summary>Runs one term, and returns true if it was sound.</summary>
+    /// <summary>Waits to be elected, and runs one term.</summary>
+    /// <returns>Whether the backoff starts over: the term has ended without an error, or has lasted longer than the
+    /// maximum restart delay.</returns>
     private async Task<bool> CampaignAsync(CancellationToken stopping)
     {
         try
@@ -139,7 +144,7 @@ internal sealed class LeaderLoop(
         return Environment.TickCount64 - began > options.MaxRestartDelay.TotalMilliseconds;
     }
 
-    /// <summary>What the work threw, or null.</summary>
+    /// <summary>Runs the work, and returns the exception that it threw, or null.</summary>
     private async Task<Exception?> WorkAsync(LockHandle lead, CancellationToken ending)
     {
         try
@@ -170,8 +175,8 @@ internal sealed class LeaderLoop(
                 };
 
     /// <summary>
-    /// A service that goes on after its term holds up only this process; its writes are refused by the fence. That it
-    /// does is said again and again.
+    /// Waits for the work to end, and logs a warning every 10 seconds while it outlives its term. Such work holds up
+    /// only this process, because the fence refuses its writes.
     /// </summary>
     private async Task ComplainAsync(Task running, CancellationToken ending)
     {
@@ -194,8 +199,8 @@ internal sealed class LeaderLoop(
     }
 
     /// <summary>
-    /// Reads the line, and returns the task that ends the term once a candidate of a datacenter is in it. If one is there
-    /// already, the term has ended on return. Never throws.
+    /// Reads the election's queue, and returns a task that ends the term as soon as a candidate from the preferred
+    /// datacenter is in it. If one is there already, the term has ended when this method returns. Never throws.
     /// </summary>
     private async ValueTask<Task> BeginGivingWayAsync(string datacenter, CancellationTokenSource ending)
     {
@@ -210,7 +215,7 @@ internal sealed class LeaderLoop(
         catch (Exception exception)
             when (exception is LoomException or ObjectDisposedException or OperationCanceledException)
         {
-            // This member serves nothing: its hold is as good as lost.
+            // This member serves no reads, so its leadership is as good as lost.
             return Task.CompletedTask;
         }
 
@@ -251,7 +256,7 @@ internal sealed class LeaderLoop(
         catch (OperationCanceledException) { }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
-            // It leads on, where it is: a preference is no promise.
+            // This process goes on leading, because the datacenter is only a preference.
             log?.LogWarning(
                 StoreEvents.QueueNotFollowed,
                 "The line of {Name} cannot be followed: {Message}",
@@ -261,7 +266,7 @@ internal sealed class LeaderLoop(
         }
     }
 
-    /// <summary>What a candidate says of itself: <c>east1@east</c>.</summary>
+    /// <summary>The value that a candidate publishes: its name and its datacenter, as in <c>east1@east</c>.</summary>
     private sealed record Candidate(string Name, string Datacenter)
     {
         public static Candidate Of(StoreInfo info) => new(info.MemberName ?? Environment.MachineName, info.Datacenter);

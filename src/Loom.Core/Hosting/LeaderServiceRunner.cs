@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>Runs a leader service in a host, and makes a new one for each term. It never ends before the host does.</summary>
+/// <summary>
+/// Runs a leader service in a host, and makes a new one for each term. It never ends before the host does.
+/// </summary>
 internal sealed class LeaderServiceRunner<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T
 >(ILoomStore store, IServiceProvider services, string name, LeaderServiceOptions options, ILoggerFactory? logs)
@@ -54,7 +56,7 @@ internal sealed class LeaderServiceRunner<
                 (service as IDisposable)?.Dispose();
             }
         }
-        // It must not hide why the term has ended.
+        // An error here must not hide why the term has ended.
         catch (Exception exception)
         {
             log?.LogError(

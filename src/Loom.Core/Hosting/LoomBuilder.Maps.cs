@@ -12,8 +12,9 @@ namespace Loom;
 public sealed partial class LoomBuilder
 {
     /// <summary>
-    /// Declares a map with its indexes, as a singleton that you can inject. Loom then builds each new or changed index, once
-    /// in the fleet and while the application serves. Queries of that index wait for the build, for 30 seconds by default.
+    /// Declares a map with its indexes, as a singleton that you can inject. Loom then builds each new or changed index,
+    /// once in the fleet and while the application serves. Queries of that index wait for the build, for 30 seconds by
+    /// default.
     /// </summary>
     /// <remarks>
     /// Servers of two versions may run side by side, and each has right results from its own indexes. An index that no
@@ -29,11 +30,12 @@ public sealed partial class LoomBuilder
         Declare(provider => ActivatorUtilities.CreateInstance<TMap>(provider, GetStore(provider)));
 
     /// <summary>
-    /// Declares a map without indexes, so that you can inject <c>LoomMap&lt;TKey, TValue&gt;</c>. A later version of your
-    /// application can add indexes with <see cref="AddMap{TMap}"/> while this one still runs.
+    /// Declares a map without indexes, so that you can inject <c>LoomMap&lt;TKey, TValue&gt;</c>. A later version of
+    /// your application can add indexes with <see cref="AddMap{TMap}"/> while this one still runs.
     /// </summary>
     /// <param name="name">The name of the map in the store, such as <c>orders</c>.</param>
-    /// <exception cref="InvalidOperationException">A map of these types was added before. Give each a class of its own.</exception>
+    /// <exception cref="InvalidOperationException">A map of these types was added before. Give each a class of its
+    /// own.</exception>
     public LoomBuilder AddMap<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(string name)
         where TKey : notnull
     {

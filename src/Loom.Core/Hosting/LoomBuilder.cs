@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom;
 
-/// <summary>What <c>AddLoom</c> returns: extensions hang on to it.</summary>
+/// <summary>
+/// Adds features such as maps and leader services to a store in a host. <c>AddLoom</c> returns it, and other packages
+/// extend it.
+/// </summary>
 public sealed partial class LoomBuilder
 {
     internal LoomBuilder(IServiceCollection services, string? name = null) => (Services, Name) = (services, name);
@@ -17,15 +20,19 @@ public sealed partial class LoomBuilder
     /// <summary>The services that the store was added to.</summary>
     public IServiceCollection Services { get; }
 
-    /// <summary>The name that <c>AddKeyedLoom</c> gave the store. Null for the store of <c>AddLoom</c>.</summary>
+    /// <summary>The name that <c>AddKeyedLoom</c> gave the store, or null for the store of <c>AddLoom</c>.</summary>
     public string? Name { get; }
 
-    /// <summary>Finds this builder's store in a host that was built. Extensions use it, so they work with every store.</summary>
+    /// <summary>
+    /// Finds this builder's store in a host that was built. Extensions use it, so they work with every store.
+    /// </summary>
     /// <param name="provider">The services of the host.</param>
     public ILoomStore GetStore(IServiceProvider provider) => StoreIn(provider, Name);
 
-    /// <summary>For extensions: refuses an async callback that sets options.</summary>
-    /// <remarks>An async lambda compiles as an Action. What it sets after its first await would come too late.</remarks>
+    /// <summary>Throws if a callback that sets options is async. It is meant for the authors of extensions.</summary>
+    /// <remarks>
+    /// An async lambda compiles as an Action. What it sets after its first await would come too late.
+    /// </remarks>
     /// <exception cref="ArgumentException">The callback is async.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static void ThrowIfAsync(Delegate? configure)
@@ -44,15 +51,18 @@ public sealed partial class LoomBuilder
     }
 
     /// <summary>
-    /// Adds work that one process of the fleet does at a time: the one that leads the election of this name, in the
-    /// same line as <c>etcdctl elect NAME</c>. It begins when the host has started and this process is elected;
-    /// a process that dies is followed by another one after <see cref="LeaderServiceOptions.TimeToLive"/> and a tenth more, one that
-    /// stops in order at once. Several services may be added, each under a name of its own.
+    /// Adds work that one process of the fleet does at a time: the leader of the election with this name. You may add
+    /// several services, each under a name of its own.
     /// </summary>
-    /// <param name="name">The election's name, the same in every process; no other one may begin with it and a
-    /// <c>/</c>.</param>
+    /// <remarks>
+    /// The work starts when the host has started and this process is elected. If the leader dies, another process takes
+    /// over after <see cref="LeaderServiceOptions.TimeToLive"/> and a tenth more. If it shuts down gracefully, another
+    /// takes over at once. The election has the same queue as <c>etcdctl elect NAME</c>.
+    /// </remarks>
+    /// <param name="name">The name of the election, which must be the same in every process. No other election's name
+    /// may start with it and a <c>/</c>.</param>
     /// <param name="configure">Changes the settings.</param>
-    /// <typeparam name="T">The service; what its constructor asks for is injected.</typeparam>
+    /// <typeparam name="T">The service. The parameters of its constructor are injected.</typeparam>
     public LoomBuilder AddLeaderService<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T
     >(string name, Action<LeaderServiceOptions>? configure = null)
@@ -77,15 +87,18 @@ public sealed partial class LoomBuilder
     }
 
     /// <summary>
-    /// Adds the keys under a prefix to the host's configuration, and keeps it up to date. With the prefix <c>config/</c>,
-    /// the key <c>config/Logging/Level</c> becomes the setting <c>Logging:Level</c>.
-    /// They are there from the moment at which the store is open, which is before hosted services start and after the
-    /// host was built: what is read while it is built comes from its other sources. A member that has no data yet gets
-    /// them later (<see cref="LoomConfigurationOptions.WaitForFirstLoad"/>). See <see cref="LoomConfigurationOptions"/> for
-    /// what happens to values that cannot be read, and without a quorum.
+    /// Adds the keys under a prefix to the host's configuration, and keeps them up to date. With the prefix
+    /// <c>config/</c>, the key <c>config/Logging/Level</c> becomes the setting <c>Logging:Level</c>.
     /// </summary>
-    /// <param name="configuration">The host's: <c>builder.Configuration</c>.</param>
-    /// <param name="prefix">Of the keys, with the separator: <c>config/</c>. Empty: all keys.</param>
+    /// <remarks>
+    /// The settings are there once the store is open, which is after the host was built and before hosted services
+    /// start. What is read while the host is built comes from its other sources. A member that has no data yet gets the
+    /// settings later (<see cref="LoomConfigurationOptions.WaitForFirstLoad"/>). See
+    /// <see cref="LoomConfigurationOptions"/> for what happens to values that cannot be read, and without a quorum.
+    /// </remarks>
+    /// <param name="configuration">The host's configuration, such as <c>builder.Configuration</c>.</param>
+    /// <param name="prefix">The prefix of the keys, with its separator, such as <c>config/</c>. An empty prefix selects
+    /// all keys.</param>
     /// <param name="configure">Changes the settings.</param>
     public LoomBuilder AddConfiguration(
         IConfigurationBuilder configuration,

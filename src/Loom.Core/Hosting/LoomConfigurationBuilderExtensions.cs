@@ -4,7 +4,7 @@ using Loom.Store.Hosting;
 
 namespace Microsoft.Extensions.Configuration;
 
-/// <summary>Configuration from a store that is open.</summary>
+/// <summary>Adds the keys of an open store to a configuration.</summary>
 public static class LoomConfigurationBuilderExtensions
 {
     /// <summary>
@@ -12,11 +12,12 @@ public static class LoomConfigurationBuilderExtensions
     /// a store that a host opens use <see cref="LoomBuilder.AddConfiguration"/>.
     /// </summary>
     /// <param name="builder">The configuration.</param>
-    /// <param name="store">An open store; it stays its caller's.</param>
-    /// <param name="prefix">Of the keys, with the separator: <c>config/</c>. Empty: all keys.</param>
+    /// <param name="store">An open store. The configuration does not dispose of it.</param>
+    /// <param name="prefix">The prefix of the keys, with its separator, such as <c>config/</c>. An empty prefix selects
+    /// all keys.</param>
     /// <param name="configure">Changes the settings.</param>
-    /// <exception cref="LoomException">When the configuration is built: the store serves nothing, or a value is no text
-    /// (<see cref="LoomConfigurationOptions"/>).</exception>
+    /// <exception cref="LoomException">Thrown when the configuration is built, if the store serves no reads or a value
+    /// is no text (<see cref="LoomConfigurationOptions"/>).</exception>
     public static IConfigurationBuilder AddLoom(
         this IConfigurationBuilder builder,
         ILoomStore store,

@@ -1,46 +1,51 @@
 namespace Loom;
 
 /// <summary>
-/// How keys of the store become configuration. Values are UTF-8 text; they are read from this process's replica, so no
-/// network call is made and no quorum is needed, and what others change arrives by a watch: added, changed and deleted
-/// keys, a transaction's at once.
+/// Settings for how keys of the store become configuration. Values are UTF-8 text. They are read from this process's
+/// replica, which needs no network call and no quorum. A watch then delivers added, changed and deleted keys, those of
+/// one transaction together.
 /// </summary>
 /// <remarks>
-/// <b>Start.</b> A replica that is cut off gives what it knows, and follows when it is back. A store that serves
-/// nothing (closed, failed, or without a state yet) is an error of the load, unless <see cref="Optional"/>.
-/// <b>Values that are no text.</b> At the load an error that names the key (LOOM1072); in a later change that key keeps
-/// its last value, or stays absent, everything else is taken over, and <see cref="OnError"/> is told.
-/// <b>Listeners that throw</b> (a change token's callback, an option's validation) end nothing: the data is taken over,
-/// <see cref="OnError"/> is told (LOOM1072), and the next change is followed.
-/// Keys that differ only in case are one to configuration: the one that is last in key order counts.
+/// <para><b>Start.</b> A replica that is cut off returns what it has, and catches up when it is back. If the store
+/// serves no reads, because it is closed, has failed or has no data yet, the load throws unless <see cref="Optional"/>
+/// is set.</para>
+/// <para><b>Values that are no text.</b> The first load throws an error that names the key (LOOM1072). In a later
+/// change, that key keeps its last value or stays absent, all other keys are updated, and <see cref="OnError"/> is
+/// called.</para>
+/// <para><b>Listeners that throw</b>, such as a change token's callback or an option's validation, stop nothing. The
+/// data is updated, <see cref="OnError"/> is called (LOOM1072), and later changes still arrive.</para>
+/// <para>Keys that differ only in case are one key of the configuration. The last of them in key order counts.</para>
 /// </remarks>
 public sealed class LoomConfigurationOptions
 {
     private LoomConfigurationOptions(string prefix) => Prefix = prefix;
 
-    /// <summary>What the keys begin with; not part of the configuration's keys.</summary>
+    /// <summary>The prefix of the keys in the store. It is not part of the configuration's keys.</summary>
     public string Prefix { get; }
 
-    /// <summary>What stands for <c>:</c> in the store's keys. Default <c>/</c>.</summary>
+    /// <summary>The character that stands for <c>:</c> in the store's keys. The default is <c>/</c>.</summary>
     public char Separator { get; set; } = '/';
 
     /// <summary>
-    /// A store that serves nothing gives an empty configuration, which is filled when it does (it is asked once a
-    /// second). Default false: the load throws.
+    /// Whether a store that serves no reads yields an empty configuration in place of an error. The store is then asked
+    /// once a second, and the configuration is filled when it responds. The default is false, so the load throws.
     /// </summary>
     public bool Optional { get; set; }
 
     /// <summary>
-    /// For a store that a host opens. A member whose cluster has not formed yet, or that is new, has no keys. By
-    /// default the host starts all the same: its port opens, the health check <c>loom-ready</c> is unhealthy, and the
-    /// keys come as a change. True: no other service starts before the keys are there. That is for hosts without a
-    /// port, whose members are all started at once. Default false.
+    /// Whether no other service of the host starts before the keys are loaded. It applies to a store that a host opens.
+    /// Set it for hosts without a port whose members are all started at once. The default is false.
     /// </summary>
+    /// <remarks>
+    /// A member that is new, or whose cluster has not formed yet, has no keys. By default the host starts all the same:
+    /// its port opens, the health check <c>loom-ready</c> is unhealthy, and the keys arrive later as a change.
+    /// </remarks>
     public bool WaitForFirstLoad { get; set; }
 
     /// <summary>
-    /// Called with each error after the load, because configuration has no log of its own. Closing the store is no
-    /// error. It runs on the thread that follows the store, and exceptions that it throws are ignored. Default null.
+    /// An optional callback for each error after the load, because configuration has no log of its own. Closing the
+    /// store is no error. The callback runs on the thread that follows the store, and exceptions that it throws are
+    /// ignored.
     /// </summary>
     public Action<LoomException>? OnError { get; set; }
 

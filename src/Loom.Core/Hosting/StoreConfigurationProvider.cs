@@ -4,11 +4,11 @@ using Microsoft.Extensions.Configuration;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// Configuration from keys of the store: read from the local replica, followed by a watch. Its data is replaced whole
-/// with each change, so a reader never sees half of a transaction.
+/// Provides configuration from keys of the store. It reads them from the local replica, and then follows them with a
+/// watch. Its data is replaced as a whole with each change, so a reader never sees half of a transaction.
 /// </summary>
-/// <param name="options">Whose keys.</param>
-/// <param name="store">Null: it comes later.</param>
+/// <param name="options">The options, which say which keys to read.</param>
+/// <param name="store">The store, or null if <see cref="AttachAsync"/> will pass it later.</param>
 internal sealed class StoreConfigurationProvider(LoomConfigurationOptions options, ILoomStore? store)
     : ConfigurationProvider,
         IDisposable
@@ -21,10 +21,11 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     private readonly CancellationTokenSource stop = new();
     private Task? following;
 
-    // Of the last read of all keys.
+    // The history in which all keys were last read.
     private volatile StoreHistory? history;
 
-    /// <exception cref="LoomException">It cannot be read; the provider waits for the next call.</exception>
+    /// <summary>Loads the keys from a store that has just been opened, and starts to follow them.</summary>
+    /// <exception cref="LoomException">The store cannot be read. The provider then waits for the next call.</exception>
     public async ValueTask AttachAsync(ILoomStore opened)
     {
         store = opened;
@@ -41,7 +42,10 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         Announce();
     }
 
-    /// <summary>Synchronous, as configuration is: a client blocks its thread for the read.</summary>
+    /// <summary>
+    /// Loads the keys synchronously, as .NET's configuration requires. On a client, that blocks the thread for the
+    /// read.
+    /// </summary>
 #pragma warning disable RS0030 // .NET's configuration has no asynchronous load. A host uses AttachAsync.
     public override void Load() => LoadAsync().GetAwaiter().GetResult();
 #pragma warning restore RS0030
@@ -69,10 +73,13 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         }
     }
 
-    /// <summary>Follows no more; what was read stays.</summary>
+    /// <summary>Stops following changes. The settings that were read stay.</summary>
     public void Dispose() => stop.Cancel();
 
-    /// <summary>Takes over what comes after a revision; 0: nothing could be read yet.</summary>
+    /// <summary>
+    /// Applies all changes after a revision, and reads all keys again whenever the watch ends. The default revision
+    /// means that nothing could be read yet.
+    /// </summary>
     private async Task FollowAsync(ILoomStore known, Revision from, CancellationToken stopped)
     {
         bool wasOpen = false;
@@ -139,7 +146,10 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         }
     }
 
-    /// <summary>Configuration may outlive its store. To it, a store that is disposed of has stopped.</summary>
+    /// <summary>
+    /// Reads all keys under the prefix. A configuration may outlive its store, so a store that was disposed of is
+    /// reported as stopped.
+    /// </summary>
     private async ValueTask<RangeResult> ReadRangeAsync(ILoomStore known)
     {
         try
@@ -200,8 +210,8 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     }
 
     /// <summary>
-    /// Tells the listeners of a change. An exception of a listener does not end the provider: the data is taken over
-    /// already, and the next change is followed.
+    /// Tells the listeners of a change. A listener's exception does not end the provider: the data is already updated,
+    /// and later changes still arrive.
     /// </summary>
     private void Announce()
     {
@@ -229,7 +239,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         {
             options.OnError?.Invoke(error);
         }
-        // Said so on the option: following goes on.
+        // The option promises that exceptions of the callback are ignored.
         catch (Exception) { }
     }
 }

@@ -3,11 +3,11 @@ using Microsoft.Extensions.Configuration;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// The source behind configuration from the store. Each build makes a provider; those that are made before the store is
-/// open get it when it is.
+/// The source of configuration from the store. Each build creates a provider, and providers that are created before the
+/// store is open get the store when it opens.
 /// </summary>
-/// <param name="options">Made for this source alone.</param>
-/// <param name="store">Null: a host opens it later.</param>
+/// <param name="options">The options, which only this source uses.</param>
+/// <param name="store">The store, or null if a host opens it later.</param>
 internal sealed class StoreConfigurationSource(LoomConfigurationOptions options, ILoomStore? store = null)
     : IConfigurationSource
 {
@@ -32,9 +32,10 @@ internal sealed class StoreConfigurationSource(LoomConfigurationOptions options,
     }
 
     /// <summary>
-    /// The store is open: providers that were built before are filled now. After an exception it may be called again.
+    /// Passes the open store to the providers that were built before, and loads them. After an exception it may be
+    /// called again.
     /// </summary>
-    /// <exception cref="LoomException">It serves nothing, or a value is no text.</exception>
+    /// <exception cref="LoomException">The store serves no reads, or a value is no text.</exception>
     public async ValueTask AttachAsync(ILoomStore opened)
     {
         while (true)

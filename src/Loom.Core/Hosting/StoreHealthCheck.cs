@@ -2,10 +2,13 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>Healthy if the store has a quorum. A client's server must also respond, and accept the client's user.</summary>
+/// <summary>
+/// Reports a store as healthy if it has a quorum. For a client, the server must also respond, and accept the client's
+/// user.
+/// </summary>
 internal sealed class StoreHealthCheck(ILoomStore store) : IHealthCheck
 {
-    // Enough to leave a frozen server, and less than a call's own time.
+    // Long enough for a client to leave a frozen server, and shorter than a call's own timeout.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     public async Task<HealthCheckResult> CheckHealthAsync(

@@ -2,12 +2,16 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Loom.Store.Hosting;
 
-/// <summary>The services that each kind of store has in a host. They are keyed by the name of the store's options.</summary>
+/// <summary>
+/// The services that each kind of store has in a host. They are keyed by the name of the store's options.
+/// </summary>
 internal static class StoreServices
 {
     public static string KeyOf(string? name) => name ?? "";
 
-    /// <summary>Reserves the name for one store, which is a replica or a client. Call it before the store itself is added.</summary>
+    /// <summary>
+    /// Reserves the name for one store, which is a replica or a client. Call it before the store itself is added.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The name has a store of the other kind.</exception>
     public static void TakeName(IServiceCollection services, string? name)
     {

@@ -7,20 +7,26 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Store.Locks;
 
 /// <summary>
-/// The way to a hold: a lease, a claim, a wait. Whatever ends it on the way, nothing stays behind (but for the rest of
-/// the lease's time, where the cluster cannot be reached).
+/// Acquires a lock or wins an election: it grants a lease, puts a claim into the lock's queue, and waits until that
+/// claim is the first.
 /// </summary>
+/// <remarks>
+/// However the attempt ends without the lock, it leaves nothing behind. If the cluster cannot be reached, the claim
+/// stays only for the rest of its lease's time.
+/// </remarks>
 internal sealed class Campaign
 {
+    /// <summary>The maximum number of claims that one call makes, if each is lost while it waits.</summary>
     private const int MaxClaims = 3;
 
     private readonly ILoomStore store;
     private readonly LoomLockOptions options;
     private readonly ILogger log;
 
+    /// <summary>Checks the name and the options, and writes nothing yet.</summary>
     /// <param name="store">The store.</param>
-    /// <param name="name">What is claimed.</param>
-    /// <param name="options">Copied.</param>
+    /// <param name="name">The name of the lock or the election.</param>
+    /// <param name="options">The options, which are copied, or null for the defaults.</param>
     public Campaign(ILoomStore store, string name, LoomLockOptions? options)
     {
         ArgumentNullException.ThrowIfNull(store);
@@ -53,7 +59,8 @@ internal sealed class Campaign
 
     public LockQueue Line { get; }
 
-    /// <summary>Waits for the hold. Null: the wait timed out.</summary>
+    /// <summary>Waits until the caller holds the lock.</summary>
+    /// <returns>The hold, or null if <paramref name="timeout"/> was cancelled first.</returns>
     public async ValueTask<LockHandle?> RunAsync(
         ReadOnlyMemory<byte> value,
         CancellationToken timeout,

@@ -3,21 +3,27 @@ using static Loom.LowLevel.Conditions;
 namespace Loom.Store.Locks;
 
 /// <summary>
-/// A transaction under the condition that a claim stands (F1), and its response without it. The condition is one more of
-/// the transaction's own, so that the outcome alone, which survives a retry (P1), says that both held.
-/// When they did not, the failure branch tells which: it reads the claim first if it writes nothing (a read does no
-/// harm where the fence has fallen), and is nested under the fence once more if it writes.
+/// Wraps a transaction so that it applies only while a lock's claim exists, and unwraps the response (rule F1).
 /// </summary>
-/// <param name="token">What must stand.</param>
+/// <remarks>
+/// <para>The fence is one more of the transaction's own conditions. So success alone says that both the fence and the
+/// caller's conditions held, and success survives a retry (rule P1).</para>
+/// <para>After a failure, the failure branch tells which of the two has failed. If that branch only reads, a read of
+/// the claim is put before it, because a read does no harm when the lock is lost. If it writes, it is nested in a
+/// transaction that checks the fence again.</para>
+/// </remarks>
+/// <param name="token">Names the claim that must still exist.</param>
 internal sealed class Fence(FencingToken token)
 {
     public FencingToken Token => token;
 
     /// <summary>
-    /// A create revision belongs to one life of one key: an equal one is the same claim, without a gap in between.
+    /// The condition that the claim still exists. A create revision belongs to one life of one key, so an equal one
+    /// proves that it is the same claim, without a gap in between.
     /// </summary>
     public Compare Stands { get; } = CreateRevision(token.Key) == token.Revision;
 
+    /// <summary>Returns whether any of the operations may write, also inside a nested transaction.</summary>
     public static bool Writes(IReadOnlyList<Operation> operations) =>
         operations.Any(operation =>
             operation is NestedOperation { Transaction: var nested }
@@ -25,6 +31,7 @@ internal sealed class Fence(FencingToken token)
                 : operation is not (RangeOperation or ConflictOperation)
         );
 
+    /// <summary>Returns the transaction with the fence added.</summary>
     public Transaction Around(Transaction transaction) =>
         new(
             [Stands, .. transaction.Compares],
@@ -38,7 +45,11 @@ internal sealed class Fence(FencingToken token)
                 ]
         );
 
-    /// <summary>The response without the fence; null: it has fallen. Not for a response that lost its results.</summary>
+    /// <summary>
+    /// Checks the response to a fenced transaction, and removes what the fence has added to it. Do not call it for a
+    /// response whose results were lost in a retry.
+    /// </summary>
+    /// <returns>The response as the caller expects it, or null if the lock is lost.</returns>
     public TransactionResult? Validate(Transaction transaction, TransactionResult result)
     {
         if (result.Succeeded)
@@ -62,7 +73,10 @@ internal sealed class Fence(FencingToken token)
         return stood ? result with { Results = [.. result.Results.Skip(1)] } : null;
     }
 
-    /// <summary>A nested transaction counts too: it may refuse the whole, and so hide that the fence has fallen.</summary>
+    /// <summary>
+    /// Returns whether a branch has anything but range reads. A nested transaction counts too, because it may abort the
+    /// whole transaction, and so hide that the lock is lost.
+    /// </summary>
     private static bool IsMoreThanReads(IReadOnlyList<Operation> operations) =>
         operations.Any(operation => operation is not RangeOperation);
 }

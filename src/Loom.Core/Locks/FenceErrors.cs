@@ -2,7 +2,10 @@ using System.Text;
 
 namespace Loom.Store.Locks;
 
-/// <summary>Faults of claims and fences: code, cause, outcome, fix, in that order.</summary>
+/// <summary>
+/// Creates the errors about claims and fences. Each message gives the code, the cause, the outcome and the fix, in that
+/// order.
+/// </summary>
 internal static class FenceErrors
 {
     public static FenceLostException FenceLost(FencingToken token) =>

@@ -5,13 +5,13 @@ namespace Loom;
 
 /// <summary>
 /// Writes that succeed only while a lock is held. A process that was paused or cut off may have lost its lock without
-/// knowing it. So each write carries the condition that the holder's key still exists, and the cluster checks that in the
-/// step in which it applies the write. Get one from <see cref="LockHandle.Fenced"/>. It is safe from any thread.
+/// knowing it. So each write carries the condition that the holder's key still exists, and the cluster checks that in
+/// the step in which it applies the write. Get one from <see cref="LockHandle.Fenced"/>. It is safe from any thread.
 /// </summary>
 /// <remarks>
-/// A refused write throws <see cref="FenceLostException"/> (not applied). A transaction whose own conditions do not
-/// hold is a response, as always: <see cref="TransactionResult.Succeeded"/> is false then.
-/// Nested transactions stand under the fence of the whole.
+/// A write that the fence refuses throws <see cref="FenceLostException"/>, and is not applied. If the lock is held and
+/// only a transaction's own conditions fail, there is no exception: <see cref="TransactionResult.Succeeded"/> is false,
+/// as without a fence. The fence also covers nested transactions.
 /// </remarks>
 public sealed class FencedStore : ILoomKeys
 {
@@ -19,11 +19,13 @@ public sealed class FencedStore : ILoomKeys
     private readonly Fence fence;
     private readonly Action? lost;
 
-    // In which the claim was made. Null: the token is from elsewhere, and no write has checked it yet.
+    // The history in which the claim was made. It is null if the token came from another process, until the first write
+    // has checked its epoch.
     private volatile StoreHistory? history;
 
     /// <summary>
-    /// Writes under a token, which may have come from another process: a holder may let others work under its claim.
+    /// Creates a store whose writes are fenced by a token. The token may come from another process, so a holder can let
+    /// others work under its lock.
     /// </summary>
     public FencedStore(ILoomStore store, FencingToken token)
         : this(store, token, history: null, lost: null) { }
@@ -43,7 +45,10 @@ public sealed class FencedStore : ILoomKeys
 
     ILoomStore ILoomKeys.Unfenced => store;
 
-    /// <summary>The prefix of the lock's claims. Empty: it is not known, or the fence belongs to no lock.</summary>
+    /// <summary>
+    /// The prefix of the lock's claims, under which a put is refused because it would block the lock. It is empty if it
+    /// is not known, or the fence belongs to no lock.
+    /// </summary>
     internal ReadOnlyMemory<byte> Queue { get; init; }
 
     /// <inheritdoc/>
@@ -70,8 +75,8 @@ public sealed class FencedStore : ILoomKeys
     }
 
     /// <summary>
-    /// Deletes a key or range. Of a repeated one (<see cref="DeleteResult.WasConfirmedByRetry"/>) the count is not known and
-    /// 0.
+    /// Deletes a key or a range. If the result was confirmed by a retry
+    /// (<see cref="DeleteResult.WasConfirmedByRetry"/>), the number of deleted keys is not known, and is reported as 0.
     /// </summary>
     /// <exception cref="FenceLostException">The lock is lost. Nothing was applied.</exception>
     public async Task<DeleteResult> DeleteAsync(DeleteOperation delete, CancellationToken cancellationToken = default)
@@ -94,8 +99,8 @@ public sealed class FencedStore : ILoomKeys
         DeleteAsync(new DeleteOperation(range), cancellationToken);
 
     /// <summary>
-    /// Runs a transaction under the fence. One that only reads takes no log entry, and reads the fence with the given
-    /// consistency (default Linearizable).
+    /// Runs a transaction under the fence. A transaction that only reads takes no log entry, and checks the fence with
+    /// the given consistency, which is linearizable by default.
     /// </summary>
     /// <exception cref="FenceLostException">The lock is lost. Nothing was applied.</exception>
     public async Task<TransactionResult> TransactAsync(
@@ -155,8 +160,9 @@ public sealed class FencedStore : ILoomKeys
     }
 
     /// <summary>
-    /// The response of a transaction that took its other branch is lost (P2): was it the fence, or a condition of its
-    /// own? A claim that stands now stood then, because a create revision never comes back.
+    /// Finds out whether the fence or the caller's own condition has failed, after a retry has lost the results of the
+    /// failure branch (rule P2). It reads the claim: one that exists now existed then, because a create revision never
+    /// comes back.
     /// </summary>
     private async ValueTask<TransactionResult> SettleAsync(
         Transaction transaction,
@@ -174,7 +180,7 @@ public sealed class FencedStore : ILoomKeys
         catch (Exception exception)
             when (exception is LoomException or ObjectDisposedException && Fence.Writes(transaction.Failure))
         {
-            // The fault of a read says "not applied", and the failure branch may have written.
+            // The error of the read says "not applied", but the failure branch may have written.
             throw FenceErrors.BranchUnread(fence.Token, exception);
         }
 
@@ -186,7 +192,10 @@ public sealed class FencedStore : ILoomKeys
         throw Fence.Writes(transaction.Failure) ? FenceErrors.BranchUnknown(fence.Token) : Lost();
     }
 
-    /// <summary>A claim that a restore has carried into another history stands there, and means nothing (H3).</summary>
+    /// <summary>
+    /// Sends a transaction in the history in which the claim was made. A restore may carry the claim's key into another
+    /// history, where it still exists but means nothing (rule H3).
+    /// </summary>
     private async ValueTask<TransactionResult> SendAsync(
         Transaction fenced,
         ReadConsistency? consistency,
@@ -209,7 +218,10 @@ public sealed class FencedStore : ILoomKeys
         }
     }
 
-    /// <summary>A member without a state does not know its epoch yet, so a barrier comes first.</summary>
+    /// <summary>
+    /// Throws unless the token's epoch is that of the store, and returns the store's history. A read barrier comes
+    /// first, because a member without data does not know its epoch yet.
+    /// </summary>
     private async ValueTask<StoreHistory> RequireEpochAsync(CancellationToken cancellationToken)
     {
         StoreHistory now = store.History;
@@ -218,6 +230,7 @@ public sealed class FencedStore : ILoomKeys
         return epoch == fence.Token.Epoch ? now : throw FenceErrors.OtherEpoch(fence.Token, epoch);
     }
 
+    /// <summary>Throws if an operation puts a key other than the holder's own into the lock's queue.</summary>
     private void RequireOutsideQueue(Operation operation)
     {
         if (!Queue.IsEmpty && operation is NestedOperation { Transaction: var nested })
@@ -238,7 +251,10 @@ public sealed class FencedStore : ILoomKeys
         }
     }
 
-    /// <summary>The store checks this too, but the first write checks the epoch before, and may come too late for that.</summary>
+    /// <summary>
+    /// Throws if the caller is a transaction's function. The store checks this too, but the first fenced write checks
+    /// the epoch before, and may reach the store only after the function has returned.
+    /// </summary>
     private void ThrowIfInTransaction() => TransactionReads.ThrowIfInside(store);
 
     private FenceLostException Lost()

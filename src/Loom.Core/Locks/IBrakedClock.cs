@@ -1,29 +1,37 @@
 namespace Loom.Store.Locks;
 
 /// <summary>
-/// A clock that a test moves (Loom.Testing). It could pass an hour before a holder's thread gets to run. So each holder
-/// has a brake on it, and the clock waits for each renewal.
+/// A clock that a test moves (Loom.Testing). Such a clock could advance by an hour before the thread of a lease's
+/// holder gets to run. So each holder puts a brake on it, and the clock waits for each renewal.
 /// </summary>
 internal interface IBrakedClock
 {
-    /// <summary>The clock stands still until the brake is moved or disposed of.</summary>
+    /// <summary>Stops the clock until the returned brake is moved or disposed of.</summary>
     IClockBrake Brake();
 
-    /// <summary>Before each step the clock waits until this work is idle. Dispose of the result to end that.</summary>
+    /// <summary>
+    /// Makes the clock wait before each step until this work is idle. Dispose of the result to end that.
+    /// </summary>
     IDisposable Watch(IBackgroundWork work);
 }
 
 /// <summary>Work on other threads that a test's clock must not outrun.</summary>
 internal interface IBackgroundWork
 {
-    /// <summary>It has nothing to do before this time. A time that has passed: it is busy, or may be.</summary>
-    /// <param name="withHandlers">The user's handlers count too, and not only Loom's own work.</param>
+    /// <summary>
+    /// Returns the time before which the work has nothing to do. A time in the past means that it is busy, or may be.
+    /// </summary>
+    /// <param name="withHandlers">Whether the application's handlers count too, and not only Loom's own work.</param>
     ValueTask<DateTimeOffset> IdleUntilAsync(bool withHandlers);
 }
 
-/// <summary>The time beyond which a test's clock does not move. Dispose of it to let the clock go for good.</summary>
+/// <summary>
+/// Holds a test's clock at a time beyond which it does not move. Dispose of it to release the clock for good.
+/// </summary>
 internal interface IClockBrake : IDisposable
 {
-    /// <summary>Lets the clock move so far from now, and no further. Infinite: without a limit.</summary>
+    /// <summary>
+    /// Lets the clock advance by <paramref name="delay"/> from now, and no further. An infinite delay sets no limit.
+    /// </summary>
     void StopAfter(TimeSpan delay);
 }

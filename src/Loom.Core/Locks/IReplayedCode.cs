@@ -1,7 +1,7 @@
 namespace Loom.Store.Locks;
 
 /// <summary>
-/// Marks the synchronization context of code that may never be continued, which is a workflow outside of its steps. No
-/// <c>finally</c> would release a lock that such code takes, so it gets none.
+/// Marks the synchronization context of code that may never be continued, which is a workflow outside of its steps.
+/// Such code may not take a lock, because no <c>finally</c> would release it.
 /// </summary>
 internal interface IReplayedCode;

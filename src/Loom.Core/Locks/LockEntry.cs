@@ -1,13 +1,15 @@
 namespace Loom;
 
-/// <summary>A place in a line: a key with a lease, whose create revision is the place.</summary>
-/// <param name="Key">The name, <c>/</c>, and the lease in lowercase hexadecimal digits, as etcd's recipes write
+/// <summary>
+/// A claim, which is a place in the queue of a lock: a key with a lease, whose create revision is its position.
+/// </summary>
+/// <param name="Key">The lock's name, <c>/</c>, and the lease in lowercase hexadecimal digits, as etcd's recipes write
 /// it.</param>
 /// <param name="CreateRevision">The place in the queue: the lowest one comes first.</param>
-/// <param name="Lease">The claim ends with it.</param>
+/// <param name="Lease">The lease whose end deletes the claim.</param>
 /// <param name="Value">What the key holds.</param>
-/// <param name="Revision">The store's revision at which the claim was known to be there.</param>
-/// <param name="Entered">False: it was there before, by the same lease.</param>
+/// <param name="Revision">A revision of the store at which the claim is known to have existed.</param>
+/// <param name="Entered">Whether this call has created the claim. If not, the same lease had made it before.</param>
 internal sealed record LockEntry(
     ReadOnlyMemory<byte> Key,
     Revision CreateRevision,
@@ -17,7 +19,9 @@ internal sealed record LockEntry(
     bool Entered
 )
 {
-    /// <summary>The same claim: the bytes of key and value count, not where they are.</summary>
+    /// <summary>
+    /// Returns whether both are the same claim. Key and value are compared by the content of their bytes.
+    /// </summary>
     public bool Equals(LockEntry? other) =>
         other is not null
         && (CreateRevision, Lease, Revision, Entered)

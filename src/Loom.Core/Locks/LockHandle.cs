@@ -7,8 +7,8 @@ namespace Loom;
 
 /// <summary>
 /// A lock that is held, or an election that was won, until it is disposed of or lost. Its lease renews itself. Write
-/// through <see cref="Fenced"/>: then a holder that has lost it without knowing cannot write.
-/// Safe from any thread.
+/// through <see cref="Fenced"/>, so that a holder that has lost the lock without knowing it cannot write. Safe from any
+/// thread.
 /// </summary>
 public sealed class LockHandle : IAsyncDisposable
 {
@@ -52,43 +52,56 @@ public sealed class LockHandle : IAsyncDisposable
     /// <summary>The fencing token: greater than that of every earlier holder of the name.</summary>
     public FencingToken FencingToken { get; }
 
-    /// <summary>The lease that keeps the lock. A key that you put with it is deleted when the lock is released or lost.</summary>
+    /// <summary>
+    /// The lease that keeps the lock. A key that you put with it is deleted when the lock is released or lost.
+    /// </summary>
     public LeaseId Lease => new LeaseId(lease.Id);
 
-    /// <summary>The store for writes that must happen only under this lock. They throw <see cref="FenceLostException"/> once it is lost.</summary>
+    /// <summary>
+    /// The store for writes that must happen only under this lock. They throw <see cref="FenceLostException"/> once it
+    /// is lost.
+    /// </summary>
     public FencedStore Fenced { get; }
 
     /// <summary>
-    /// Cancelled when the hold is lost (its lease has ended, its key was deleted, or the last renewal that was
-    /// confirmed was sent so long ago that the lease may have ended), and when it is disposed of.
-    /// It comes before another holder can have begun, unless this process or machine was stopped meanwhile: that is
-    /// what <see cref="Fenced"/> is for.
+    /// A token that is cancelled when the lock is lost, and when this handle is disposed of. The lock is lost if its
+    /// lease has ended, its key was deleted, or the last confirmed renewal was sent so long ago that the lease may have
+    /// ended.
     /// </summary>
+    /// <remarks>
+    /// The token is cancelled before another holder can have started, unless this process or machine was paused
+    /// meanwhile. <see cref="Fenced"/> protects against that case.
+    /// </remarks>
     public CancellationToken LostToken => lease.Lost;
 
-    /// <summary>Whether the lock is still held, as far as this process knows. Only a fenced write can be sure.</summary>
+    /// <summary>
+    /// Whether the lock is still held, as far as this process knows. Only a fenced write can be sure.
+    /// </summary>
     public bool IsHeld => lease.Lives;
 
-    /// <summary>The revision at which the claim was seen to come first.</summary>
+    /// <summary>The revision at which the claim was seen to be the first in the queue.</summary>
     internal Revision WonAt { get; }
 
-    /// <summary>Tells how old the last confirmed renewal is.</summary>
+    /// <summary>The lease of the lock, which tells how old its last confirmed renewal is.</summary>
     internal RenewedLease RenewedLease => lease;
 
-    /// <summary>Why the lock was lost, as a sentence for a log. It is null while the lock is held, and after a normal release.</summary>
+    /// <summary>
+    /// Why the lock was lost, as a sentence for a log. It is null while the lock is held, and after a normal release.
+    /// </summary>
     public string? LostReason => lease.Reason;
 
     /// <summary>
-    /// Replaces the value that this holder publishes, such as the address of an elected leader. etcd calls this Proclaim.
+    /// Replaces the value that this holder publishes, such as the address of an elected leader. etcd calls this
+    /// Proclaim.
     /// </summary>
     /// <exception cref="FenceLostException">The lock is lost. Nothing was applied.</exception>
     public Task<Revision> SetValueAsync(ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
         Fenced.PutAsync(claim.Key, value, new LeaseId(claim.Lease), cancellationToken);
 
     /// <summary>
-    /// Releases the lock: its key is deleted, and the next waiter gets the lock at once. Cancels <see cref="LostToken"/>
-    /// first. If the cluster cannot be reached, it returns within 3 s. The key is then deleted when the cluster responds
-    /// again, or when the lease has expired. Never throws.
+    /// Releases the lock: its key is deleted, and the next waiter gets the lock at once. Cancels
+    /// <see cref="LostToken"/> first. If the cluster cannot be reached, it returns within 3 s. The key is then deleted
+    /// when the cluster responds again, or when the lease has expired. Never throws.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -104,8 +117,9 @@ public sealed class LockHandle : IAsyncDisposable
     }
 
     /// <summary>
-    /// A client may delete the key while its lease lives. And this member may learn that the lease has ended before it
-    /// could have renewed it.
+    /// Watches the claim's key, and reports the lock as lost when that key is deleted. The renewals alone would not be
+    /// enough: a client may delete the key while its lease lives, and this member may learn of the lease's end before
+    /// the next renewal.
     /// </summary>
     private async Task WatchAsync(Revision since, CancellationToken stopped)
     {
@@ -119,7 +133,7 @@ public sealed class LockHandle : IAsyncDisposable
                     return;
                 }
 
-                // The history is gone: what matters is whether the key is still there.
+                // The watch has missed events, so read whether the key is still there.
                 await Task.Delay(WatchPause, stopped).ConfigureAwait(false);
                 RangeResult range = await store
                     .RangeAsync(

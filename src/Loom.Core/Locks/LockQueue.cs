@@ -16,10 +16,10 @@ namespace Loom;
 /// by themselves.
 /// </summary>
 /// <remarks>
-/// A name must not be the beginning of another one up to a <c>/</c>: claims of <c>a/b</c> stand in the queue of
-/// <c>a</c> as well. It is so in etcd.
-/// <para>Any replica's state can tell whether a claim comes first. Create revisions only grow, so once no claim is
-/// before it, none ever will be (F3).</para>
+/// <para>A name must not be the start of another one up to a <c>/</c>, because the claims of <c>a/b</c> are in the
+/// queue of <c>a</c> as well. That is the same in etcd.</para>
+/// <para>Any replica can tell whether a claim comes first. Create revisions only grow, so once no claim is before it,
+/// none ever will be (rule F3).</para>
 /// </remarks>
 internal sealed class LockQueue
 {
@@ -29,7 +29,7 @@ internal sealed class LockQueue
     private readonly ILoomStore store;
     private readonly byte[] prefix;
 
-    /// <summary>The line of a name.</summary>
+    /// <summary>Creates the queue of the lock with this name. It reads and writes nothing.</summary>
     public LockQueue(ILoomStore store, ReadOnlyMemory<byte> name)
     {
         ArgumentNullException.ThrowIfNull(store);
@@ -37,16 +37,16 @@ internal sealed class LockQueue
         prefix = [.. name.Span, (byte)'/'];
     }
 
-    /// <summary>Is called each time that a claim has found another one before it.</summary>
+    /// <summary>A callback for each time that a claim finds another one before it.</summary>
     public Action? Waiting { get; init; }
 
-    /// <summary>The key of a claim with this lease.</summary>
+    /// <summary>Returns the key of the claim that this lease makes.</summary>
     public ReadOnlyMemory<byte> KeyOf(long lease) => (byte[])[.. prefix.AsSpan(..^1), .. SuffixOf(lease).Span];
 
-    /// <summary>What follows the name in the key of a claim, from its <c>/</c> on.</summary>
+    /// <summary>Returns what follows the name in the key of a claim, from its <c>/</c> on.</summary>
     public static ReadOnlyMemory<byte> SuffixOf(long lease)
     {
-        // As Go prints an int64: the digits of its amount behind its sign.
+        // Go prints a negative int64 as a minus and the digits of its absolute value.
         string digits =
             lease < 0
                 ? "-" + unchecked((ulong)-lease).ToString("x", CultureInfo.InvariantCulture)
@@ -55,10 +55,10 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Puts a claim at the end of the line, or finds the one that this lease has in it already, whatever that holds.
-    /// Asking twice does no harm: after an unknown outcome, ask again.
+    /// Puts a claim at the end of the queue, or returns the one that this lease has there already, whatever its value
+    /// is. The call is idempotent, so retry it after an unknown outcome.
     /// </summary>
-    /// <exception cref="LoomException">LeaseNotFound, and what every write may meet.</exception>
+    /// <exception cref="LoomException">LeaseNotFound, and the errors of any write.</exception>
     public async ValueTask<LockEntry> EnterAsync(
         long lease,
         ReadOnlyMemory<byte> value,
@@ -84,7 +84,7 @@ internal sealed class LockQueue
                 return new LockEntry(key, pair.CreateRevision, lease, pair.Value, result.Revision, Entered: false);
             }
 
-            // A retry of the node's met its first application, and what that read is gone (P2): it is asked once more.
+            // The member has retried the request, and the result of its read is gone (rule P2). So send it once more.
             if (lost == MaxLostResponses)
             {
                 throw new OutcomeUnknownException(
@@ -99,13 +99,13 @@ internal sealed class LockQueue
     /// Waits until the claim comes first, and returns the revision at which that was seen. Only the deletion of the
     /// claim right before it wakes a waiter up. So no waiter starves, and there is no thundering herd.
     /// </summary>
-    /// <exception cref="LoomException">LockWaitAborted: the claim's own key has gone, because its lease ended or a client
-    /// deleted it. Or the member that waits has stopped or failed.</exception>
+    /// <exception cref="LoomException">LockWaitAborted: the claim's own key has gone, because its lease ended or a
+    /// client deleted it. Or the member that waits has stopped or failed.</exception>
     public async ValueTask<Revision> WaitAsync(LockEntry claim, CancellationToken cancellationToken = default) =>
         await TryWaitAsync(claim, cancellationToken, cancellationToken).ConfigureAwait(false);
 
-    /// <summary>Rewrites the value of a claim's key, with its lease, as long as it is that claim's.</summary>
-    /// <returns>Whether it was, and the revision.</returns>
+    /// <summary>Replaces the value of a claim's key and keeps its lease, if the claim still exists.</summary>
+    /// <returns>Whether the claim still existed, and the revision of the store.</returns>
     public async ValueTask<(bool Holds, Revision Revision)> SetValueAsync(
         LockEntry claim,
         ReadOnlyMemory<byte> value,
@@ -121,8 +121,8 @@ internal sealed class LockQueue
             .ConfigureAwait(false);
     }
 
-    /// <summary>Takes a claim out of the line, if it is still in it; its lease stays.</summary>
-    /// <returns>Whether it was, and the revision.</returns>
+    /// <summary>Deletes a claim from the queue, if it is still there. Its lease stays.</summary>
+    /// <returns>Whether the claim still existed, and the revision of the store.</returns>
     public async ValueTask<(bool Held, Revision Revision)> LeaveAsync(
         LockEntry claim,
         CancellationToken cancellationToken = default
@@ -133,7 +133,9 @@ internal sealed class LockQueue
             .ConfigureAwait(false);
     }
 
-    /// <summary>The claim that comes first; null: there is none. Default consistency: linearizable.</summary>
+    /// <summary>
+    /// Reads the claim that comes first, or returns null if the queue is empty. The read is linearizable by default.
+    /// </summary>
     public async ValueTask<ElectionLeader?> FirstAsync(
         ReadConsistency? consistency = null,
         CancellationToken cancellationToken = default
@@ -145,7 +147,10 @@ internal sealed class LockQueue
         return range.KeyValues is [KeyValue leader] ? new ElectionLeader(leader, range.Revision) : null;
     }
 
-    /// <summary>The first key on this replica, if it is no claim. Null: it is one, or the replica cannot tell.</summary>
+    /// <summary>
+    /// Returns the first key of the queue on this replica if that key is no claim, and so blocks the lock. It returns
+    /// null if the key is a claim, or if the replica cannot tell.
+    /// </summary>
     public async ValueTask<KeyValue?> ObstacleAsync()
     {
         try
@@ -164,9 +169,10 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Follows the claim that comes first. Returns it at once if there is one, then each time that another one comes
-    /// first or the first one's value is put again. While the watch on a claim lives, none of its values is left out,
-    /// however quickly they follow each other. Where history was compacted meanwhile, it goes on with what is there.
+    /// Streams the claim that comes first. It is returned at once if there is one, and then each time that another
+    /// claim comes first or the first one's value is put again. While the watch on a claim lasts, none of its values is
+    /// left out, however quickly they follow each other. If history was compacted meanwhile, the stream goes on with
+    /// the present state.
     /// </summary>
     /// <exception cref="LoomException">The member has stopped or failed.</exception>
     public async IAsyncEnumerable<ElectionLeader> ObserveAsync(
@@ -218,8 +224,8 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// As <see cref="WaitAsync"/>; <paramref name="timeout"/> ends only the waiting: a claim that comes first already
-    /// is found whatever it says.
+    /// Waits like <see cref="WaitAsync"/>. The token <paramref name="timeout"/> ends only the wait for other claims, so
+    /// a claim that is first already succeeds even if that token is cancelled.
     /// </summary>
     internal async ValueTask<Revision> TryWaitAsync(
         LockEntry claim,
@@ -258,7 +264,10 @@ internal sealed class LockQueue
             SortTarget = SortTarget.Create,
         };
 
-    /// <summary>The key right before a claim (empty: none), and the revision at which both were looked at.</summary>
+    /// <summary>
+    /// Reads the key right before a claim, which is empty if the claim comes first, and returns it with the revision of
+    /// the read. It throws if the claim itself is gone.
+    /// </summary>
     private async ValueTask<(ReadOnlyMemory<byte> Before, Revision At)> LookAsync(
         LockEntry claim,
         CancellationToken cancellationToken
@@ -294,9 +303,8 @@ internal sealed class LockQueue
         return (others is [KeyValue other] ? other.Key : default, result.Revision);
     }
 
-    /// <summary>
-    /// Waits until a claim or the one before it is deleted. Null: one was; else why the watch cannot tell.
-    /// </summary>
+    /// <summary>Waits until a claim or the one before it is deleted.</summary>
+    /// <returns>Null if one of them was deleted, or else the error for which a watch cannot tell.</returns>
     private async ValueTask<LoomException?> ChangeAsync(
         ReadOnlyMemory<byte> own,
         ReadOnlyMemory<byte> before,
@@ -312,14 +320,16 @@ internal sealed class LockQueue
         ];
         Task<LoomException?> first = await Task.WhenAny(watches).ConfigureAwait(false);
 
-        // Both watches are closed before the caller goes on. The other one can only have been cancelled, or say the same.
+        // Both watches are closed before the caller goes on. The other one can only have been cancelled, or say the
+        // same.
         await either.CancelAsync().ConfigureAwait(false);
         await ((Task)Task.WhenAll(watches)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         return await first.ConfigureAwait(false);
     }
 
-    /// <summary>Waits until a key is deleted after a revision. Null: it was; else why the watch cannot tell.</summary>
+    /// <summary>Waits until a key is deleted after a revision.</summary>
+    /// <returns>Null if the key was deleted, or else the error for which the watch cannot tell.</returns>
     public static async Task<LoomException?> DeletionAsync(
         ILoomStore store,
         ReadOnlyMemory<byte> key,
@@ -356,9 +366,11 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// Null: the watch has a batch. Else it has lost its history, and the caller begins anew from what is there. Any other
-    /// end is thrown: a member that ends serves no other watch.
+    /// Moves a watch to its next batch. Errors other than those that it returns are thrown, because a member that has
+    /// stopped serves no other watch either.
     /// </summary>
+    /// <returns>Null if the watch has a batch. Otherwise the error with which the watch has lost its history, after
+    /// which the caller starts again from the present state.</returns>
     private static async ValueTask<LoomException?> NextAsync(IAsyncEnumerator<WatchBatch> watch)
     {
         try

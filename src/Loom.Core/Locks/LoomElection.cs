@@ -3,29 +3,32 @@ using Loom.Store.Locks;
 namespace Loom;
 
 /// <summary>
-/// An election: a lock whose holder publishes a value, which every client can read and follow. It uses the same queue
-/// as etcd's elections: <c>etcdctl elect NAME</c>, v3election and this type exclude each other. All that is said of
-/// <see cref="LoomLock"/> holds.
+/// An election is a lock whose holder publishes a value, which every client can read and follow. It uses the same queue
+/// as etcd's elections, so <c>etcdctl elect NAME</c>, v3election and this type exclude each other. All that is said of
+/// <see cref="LoomLock"/> holds here too.
 /// </summary>
 public sealed class LoomElection
 {
     private readonly Campaign candidacy;
 
-    /// <summary>The election of a name.</summary>
-    /// <param name="store">The store; its member needs not to lead the cluster.</param>
-    /// <param name="name">The claims' keys begin with it and a <c>/</c>.</param>
-    /// <param name="options">Copied.</param>
+    /// <summary>Creates the election with this name. It reads and writes nothing.</summary>
+    /// <param name="store">The store. Its member need not be the leader of the cluster.</param>
+    /// <param name="name">The name of the election. The keys of its candidates start with this name and a
+    /// <c>/</c>.</param>
+    /// <param name="options">The options, which are copied, or null for the defaults.</param>
     public LoomElection(ILoomStore store, string name, LoomLockOptions? options = null) =>
         candidacy = new Campaign(store, name, options);
 
-    /// <summary>Its name.</summary>
+    /// <summary>The name of the election.</summary>
     public string Name => candidacy.Name;
 
     /// <summary>
-    /// Waits until this candidate leads; <paramref name="value"/> is what it says (<see cref="LockHandle.SetValueAsync"/>
-    /// changes it). Cancelling leaves no candidate behind. Dispose of the hold to resign.
+    /// Waits until this candidate is the leader. It publishes <paramref name="value"/>, which
+    /// <see cref="LockHandle.SetValueAsync"/> can change later. Cancelling leaves no candidate behind. Dispose of the
+    /// handle to resign.
     /// </summary>
-    /// <exception cref="LoomException">NoQuorum and the like, after tries for about two seconds; LockWaitAborted.</exception>
+    /// <exception cref="LoomException">NoQuorum or another transient error, after retries for about two seconds.
+    /// LockWaitAborted, if the place in the queue was lost three times.</exception>
     public async Task<LockHandle> CampaignAsync(
         ReadOnlyMemory<byte> value,
         CancellationToken cancellationToken = default
@@ -39,7 +42,7 @@ public sealed class LoomElection
     ) => candidacy.Line.FirstAsync(consistency, cancellationToken).AsTask();
 
     /// <summary>
-    /// The leader and its value, now and after each change. Nothing is sent while there is no leader.
+    /// Streams the leader and its value, now and after each change. Nothing is sent while there is no leader.
     /// </summary>
     public IAsyncEnumerable<ElectionLeader> ObserveAsync(CancellationToken cancellationToken = default) =>
         candidacy.Line.ObserveAsync(cancellationToken);

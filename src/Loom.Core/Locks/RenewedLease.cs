@@ -2,14 +2,15 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Locks;
 
-/// <summary>
-/// A lease that renews itself, and says when it is lost: when the store says that it has ended, or when no renewal
-/// could be confirmed for so long that it may have. That moment is counted by this process's own monotonic clock from
-/// the moment at which the last confirmed renewal was <em>sent</em>; the cluster counts from when the renewal entered
-/// the log, which was later (T5), so this side never believes for longer (F2).
-/// A tenth of the time to live is left between the two, for clocks that run at different speeds and timers that are
-/// late.
-/// </summary>
+/// <summary>A lease that renews itself, and signals when it is lost.</summary>
+/// <remarks>
+/// <para>A holder that is cut off cannot be told that its lease has ended. So the lease counts as lost when the store
+/// says so, and also when no renewal was confirmed for so long that it may have ended.</para>
+/// <para>The holder always gives up before the cluster does (rule F2). It counts by its own monotonic clock, from when
+/// it <em>sent</em> the last confirmed renewal. The cluster counts from when that renewal entered the log, which was
+/// later (rule T5). The holder also counts only nine tenths of the time to live, to allow for clocks that run at
+/// different speeds and for timers that are late. A lease that was reported as lost is not renewed again.</para>
+/// </remarks>
 internal sealed class RenewedLease : IAsyncDisposable
 {
     public const int DefaultRenewalsPerLife = 3;
@@ -17,11 +18,12 @@ internal sealed class RenewedLease : IAsyncDisposable
     private const int MaxRevokes = 3;
     private const double Trusted = 0.9;
 
-    // A timer holds no more than 49 days. Who could not renew for so long believes in nothing, whatever the lease's
-    // time to live.
+    // A timer holds at most 49 days. A holder that could not renew for 30 days gives up, whatever the lease's time to
+    // live.
     private static readonly TimeSpan LongestTrust = TimeSpan.FromDays(30);
 
-    // A change of leader takes less; who is cut off shall not hold up its host.
+    // How long a revocation may take. A change of leader takes less, and a holder that is cut off must not hold up its
+    // host.
     private static readonly TimeSpan GivingBack = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan RevokePause = TimeSpan.FromMilliseconds(50);
@@ -53,13 +55,16 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     public long Id { get; }
 
-    /// <summary>The history that granted it. A restore may bring the lease back, but its holder must begin anew (H3).</summary>
+    /// <summary>
+    /// The history in which the lease was granted. A restore may bring the lease back, but its holder must then start
+    /// again (rule H3).
+    /// </summary>
     public StoreHistory History { get; private set; } = StoreHistory.Endless;
 
-    /// <summary>Cancelled when the lease is lost, or given up.</summary>
+    /// <summary>A token that is cancelled when the lease is lost or given up.</summary>
     public CancellationToken Lost { get; }
 
-    /// <summary>When the last confirmed renewal was sent, by the clock that it was given.</summary>
+    /// <summary>The timestamp at which the last confirmed renewal was sent, by this lease's clock.</summary>
     public long TrustedFrom
     {
         get
@@ -83,10 +88,13 @@ internal sealed class RenewedLease : IAsyncDisposable
         }
     }
 
-    /// <summary>The cluster has confirmed that the lease has ended.</summary>
+    /// <summary>Whether the cluster has confirmed that the lease has ended.</summary>
     public bool IsRevoked { get; private set; }
 
-    /// <summary>Asks the clock, too: a process that was stopped knows before its timers do.</summary>
+    /// <summary>
+    /// Whether the holder may still rely on the lease. This reads the clock too, so a process that was paused knows of
+    /// the loss before its timers fire.
+    /// </summary>
     public bool Lives
     {
         get
@@ -100,7 +108,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         }
     }
 
-    /// <summary>Why it is lost; null: it is not, or it was given up.</summary>
+    /// <summary>Why the lease was lost, or null if it is not lost or was given up.</summary>
     public string? Reason
     {
         get
@@ -113,7 +121,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     }
 
     /// <summary>
-    /// Grants a lease and begins to renew it. On any error, and when the caller cancels, none is left behind.
+    /// Grants a lease and starts to renew it. After an error or a cancellation, no lease is left behind.
     /// </summary>
     public static async ValueTask<RenewedLease> GrantAsync(
         ILoomStore store,
@@ -123,8 +131,8 @@ internal sealed class RenewedLease : IAsyncDisposable
         int renewalsPerLife = DefaultRenewalsPerLife
     )
     {
-        // The id is chosen here, so that a grant whose response was lost can be taken back; and one that is taken is that
-        // one.
+        // The id is chosen here, so that a grant whose response was lost can still be revoked. If a retry finds the id
+        // taken, that is the same grant.
         long id = LeaseIds.Draw();
         RenewedLease lease = new(store, id, timeToLive, time, renewalsPerLife);
         try
@@ -148,7 +156,10 @@ internal sealed class RenewedLease : IAsyncDisposable
         }
     }
 
-    /// <summary>The lease is worth nothing any more.</summary>
+    /// <summary>
+    /// Reports the lease as lost, for the reason <paramref name="why"/>. It does nothing if the lease is lost or given
+    /// up already.
+    /// </summary>
     public async ValueTask LoseAsync(string why)
     {
         lock (gate)
@@ -165,8 +176,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gives the lease back, and with it the keys that hang on it. If the cluster cannot be reached, the tries go on in the
-    /// background until it responds or the store closes. Never throws.
+    /// Revokes the lease, which deletes its keys. If the cluster cannot be reached, retries go on in the background
+    /// until it responds or the store closes. Never throws.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -176,18 +187,22 @@ internal sealed class RenewedLease : IAsyncDisposable
         brake?.Dispose();
         await renewing.ConfigureAwait(false);
 
-        // The source of Lost is not disposed of: it is cancelled, so it holds nothing, and a late word that the lease
-        // is lost must find it.
+        // The source of Lost is not disposed of. It is cancelled, so it holds nothing, and a late report of the loss
+        // must still be able to use it.
         stop.Dispose();
 
-        // A lease that was never confirmed carries no key. So an outage leaves at most one loop for each lease that was held.
+        // A lease that was never confirmed carries no key. So an outage leaves at most one loop for each lease that was
+        // held.
         if (!await TryRevokeAsync().ConfigureAwait(false) && trustedFor > TimeSpan.Zero)
         {
             _ = RevokeLaterAsync();
         }
     }
 
-    /// <summary>A restore or a new leader gives the lease all of its time again, and waiters would wait for that (H3).</summary>
+    /// <summary>
+    /// Retries the revocation with backoff. Waiting for the expiry is not enough, because a restore or a new leader
+    /// gives the lease all of its time again, and waiters would wait for that (rule H3).
+    /// </summary>
     private async Task RevokeLaterAsync()
     {
         int tries = 0;
@@ -197,7 +212,8 @@ internal sealed class RenewedLease : IAsyncDisposable
         } while (!await TryRevokeAsync().ConfigureAwait(false));
     }
 
-    /// <returns>False: the cluster could not be reached, and a later try may succeed.</returns>
+    /// <summary>Tries to revoke the lease, for 3 seconds at most.</summary>
+    /// <returns>False if the cluster could not be reached, and a later try may succeed.</returns>
     private async ValueTask<bool> TryRevokeAsync()
     {
         using CancellationTokenSource limit = new(GivingBack);
@@ -262,7 +278,8 @@ internal sealed class RenewedLease : IAsyncDisposable
                 brake?.StopAfter(pause);
                 await pausing.ConfigureAwait(false);
 
-                // What its holder was told to be lost must not be kept alive behind its back (F2): others wait for it.
+                // A lease that was reported as lost must not be kept alive, because others are waiting for its end
+                // (rule F2).
                 Lost.ThrowIfCancellationRequested();
                 pause = await TryRenewAsync(stopped).ConfigureAwait(false) ? UntilRenewal() : interval / 4;
             }
@@ -274,13 +291,17 @@ internal sealed class RenewedLease : IAsyncDisposable
         }
     }
 
-    /// <summary>The trust counts from when the last request was sent. So a slow response shortens the pause.</summary>
+    /// <summary>
+    /// Returns the time until the next renewal. It counts from when the last confirmed one was sent, so a slow response
+    /// shortens the pause.
+    /// </summary>
     private TimeSpan UntilRenewal() => interval - Shorter(time.GetElapsedTime(TrustedFrom), interval);
 
     /// <summary>
-    /// One renewal. False: not confirmed, and worth another try soon. A try that hangs is not waited for: the next one
-    /// may meet another leader, and is sent later, so it confirms for longer. Its late confirmation still counts.
+    /// Renews the lease once. It does not wait for a request that hangs, because the next one may reach another leader,
+    /// and is sent later, so it confirms the lease for longer. A late confirmation still counts.
     /// </summary>
+    /// <returns>False if the renewal was not confirmed, and should be retried soon.</returns>
     private async ValueTask<bool> TryRenewAsync(CancellationToken stopped)
     {
         try
@@ -318,7 +339,8 @@ internal sealed class RenewedLease : IAsyncDisposable
         throw new OperationCanceledException("lost");
     }
 
-    /// <returns>False: the lease has ended.</returns>
+    /// <summary>Sends one renewal, and notes its confirmation.</summary>
+    /// <returns>False if the lease has ended.</returns>
     private async Task<bool> KeepAliveAsync(CancellationToken stopped)
     {
         long sent = time.GetTimestamp();

@@ -1,12 +1,17 @@
 namespace Loom.Store.Locks;
 
-/// <summary>Repeats a call that may be done twice. Pauses go by the system's clock, so a test's clock need not move.</summary>
+/// <summary>
+/// Retries an idempotent call with backoff. The pauses go by the system's clock, so a test's clock need not move.
+/// </summary>
 internal static class Retries
 {
     private const int Tries = 6;
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>A few tries, for about two seconds: the length of a change of leader.</summary>
+    /// <summary>
+    /// Runs a call, and retries it after transient errors for about two seconds, which is how long a change of leader
+    /// takes.
+    /// </summary>
     public static ValueTask<T> RunAsync<T>(Func<ValueTask<T>> attempt, CancellationToken cancellationToken) =>
         RunAsync(
             attempt,
@@ -14,8 +19,10 @@ internal static class Retries
             cancellationToken
         );
 
+    /// <summary>Runs a call, and retries it for as long as <paramref name="pauseAfter"/> returns a pause.</summary>
     /// <param name="attempt">One try.</param>
-    /// <param name="pauseAfter">Gets an error and the number of tries so far. Null: the caller gets that error.</param>
+    /// <param name="pauseAfter">Gets an error and the number of tries so far. Returns the pause before the next try, or
+    /// null to throw that error.</param>
     /// <param name="cancellationToken">Ends a pause.</param>
     public static async ValueTask<T> RunAsync<T>(
         Func<ValueTask<T>> attempt,
@@ -41,6 +48,8 @@ internal static class Retries
         }
     }
 
-    /// <summary>A pause that doubles with each try, up to a hundred times the first.</summary>
+    /// <summary>
+    /// Returns the pause of an exponential backoff, which doubles with each try, up to a hundred times the first.
+    /// </summary>
     public static TimeSpan Doubled(TimeSpan first, int tries) => first * Math.Min(100, Math.Pow(2, tries - 1));
 }

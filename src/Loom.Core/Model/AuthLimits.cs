@@ -1,8 +1,8 @@
 namespace Loom.Store.Model;
 
 /// <summary>
-/// Bounds of users and roles. All of them are in every checkpoint and snapshot, whose description is read only up to 32
-/// MiB (leases may take 12 MB of it), and each change copies one of the lists.
+/// The limits on users and roles. All users and roles are in every checkpoint and snapshot, whose description is read
+/// only up to 32 MiB, of which leases may take 12 MB. Each change also copies one of the lists.
 /// </summary>
 internal static class AuthLimits
 {
@@ -10,18 +10,18 @@ internal static class AuthLimits
 
     public const int MaxRoles = 10_000;
 
-    /// <summary>Roles of one user.</summary>
+    /// <summary>The maximum number of roles of one user.</summary>
     public const int MaxRolesOfUser = 1_000;
 
-    /// <summary>Permissions of one role.</summary>
+    /// <summary>The maximum number of permissions of one role.</summary>
     public const int MaxPermissions = 1_000;
 
-    /// <summary>Longest name of a user or role, in bytes of UTF-8.</summary>
+    /// <summary>The maximum length of the name of a user or a role, in bytes of UTF-8.</summary>
     public const int MaxNameBytes = 256;
 
-    /// <summary>Longest hash of a password. bcrypt's is 60.</summary>
+    /// <summary>The maximum length of a password's hash, in bytes. A hash of bcrypt has 60.</summary>
     public const int MaxHashBytes = 128;
 
-    /// <summary>Users, roles and permissions together, as encoded.</summary>
+    /// <summary>The maximum encoded size of all users, roles and permissions together, in bytes.</summary>
     public const int MaxBytes = 8 << 20;
 }

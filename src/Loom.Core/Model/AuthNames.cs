@@ -9,6 +9,6 @@ public sealed record AuthNames
     /// <summary>The names of the users or roles, in ordinal order.</summary>
     public required IReadOnlyList<string> Names { get; init; }
 
-    /// <summary>These are the roles of a user who was added without a password.</summary>
+    /// <summary>Whether the names are the roles of a user who was added without a password.</summary>
     internal bool HasNoPassword { get; init; }
 }

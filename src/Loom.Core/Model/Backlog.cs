@@ -12,8 +12,8 @@ namespace Loom.Store.Model;
 /// Work that has begun may grow too, as the journal of a workflow does. That stops at nine tenths.
 /// <para>
 /// The replica knows nothing of the keys below the prefix. It reads the conditions of a transaction:
-/// <see cref="IsNewWork"/> and <see cref="IsGrowth"/> are marks, and a fence on a key of the prefix shows a worker. Conditions
-/// reach the replica unchanged from every kind of client, so the rule needs no flag in the protocol.
+/// <see cref="IsNewWork"/> and <see cref="IsGrowth"/> are marks, and a fence on a key of the prefix shows a worker.
+/// Conditions reach the replica unchanged from every kind of client, so the rule needs no flag in the protocol.
 /// </para>
 /// </remarks>
 internal static class Backlog
@@ -27,31 +27,33 @@ internal static class Backlog
     public static bool HasKey(ReadOnlySpan<byte> key) => key.StartsWith(PrefixBytes);
 
     /// <summary>
-    /// A condition that holds while the key is absent, and that marks its transaction as new work. It is spelt "version
-    /// less than 1", which tells it from the usual check that a key is missing.
+    /// Returns a condition that holds while the key is absent, and that marks its transaction as new work. It is
+    /// written as "version less than 1", which tells it from the usual check that a key is missing.
     /// </summary>
     public static Compare IsNewWork(byte[] key) =>
         new(KeyRange.Single(key), CompareTarget.Version, CompareOperator.Less, 1);
 
     /// <summary>
-    /// A condition that holds while the key is absent, and that marks its transaction as the growth of work that has begun.
-    /// It is spelt "last changed before revision 1", and must come before the fence.
+    /// Returns a condition that holds while the key is absent, and that marks its transaction as the growth of work
+    /// that has started. It is written as "last changed before revision 1", and must come before the fence.
     /// </summary>
     public static Compare IsGrowth(ReadOnlyMemory<byte> key) =>
         new(KeyRange.Single(key), CompareTarget.Mod, CompareOperator.Less, 1);
 
-    /// <summary>Whether this is the refusal of <see cref="NoRoom"/>, also if it has come through a client.</summary>
+    /// <summary>
+    /// Returns whether an error is the refusal of <see cref="NoRoom"/>, also if it has come through a client.
+    /// </summary>
     public static bool IsNoRoom(LoomException refusal) =>
         refusal.Code == LoomErrorCode.NoSpace && refusal.Message.Contains(Limits, StringComparison.Ordinal);
 
     /// <summary>
-    /// Returns the bytes of the quota that a transaction must leave free. A worker may use all of the quota, even to add
-    /// work, because it could not finish its item if that write were refused.
+    /// Returns the bytes of the quota that a transaction must leave free. A worker may use all of the quota, even to
+    /// add work, because it could not finish its item if that write were refused.
     /// </summary>
     public static long ReserveFor(Transaction transaction, long quota) =>
         Math.Max(0, quota / 10) * TenthsToLeave(transaction);
 
-    /// <summary>The refusal of a write that would use the reserve.</summary>
+    /// <summary>Creates the error for a write that would use the reserve.</summary>
     public static LoomException NoRoom(long bytes, long quota) =>
         new(
             LoomErrorCode.NoSpace,

@@ -3,8 +3,9 @@ using Loom.Platform;
 namespace Loom.Store.Model;
 
 /// <summary>
-/// The system's time whose stamps count suspension (T1), as the cluster's clock does: the default's stand still in a
-/// suspended machine, so a holder woken there would believe in a lease that ended meanwhile.
+/// A time provider whose timestamps go on while the machine is suspended, as the cluster's clock does (rule T1). The
+/// default timestamps stand still then, so after a resume a holder would still believe in a lease that has ended
+/// meanwhile.
 /// </summary>
 internal sealed class BootTime : TimeProvider
 {
@@ -15,7 +16,8 @@ internal sealed class BootTime : TimeProvider
     public override long TimestampFrequency => 1_000_000_000;
 
     /// <summary>
-    /// The clock to count by where this one was asked for: the system's is replaced, a test's is not.
+    /// Returns the clock by which to measure elapsed time in place of <paramref name="asked"/>. The system's clock and
+    /// a store's are replaced by this one, and a test's clock is returned as it is.
     /// </summary>
     public static TimeProvider For(TimeProvider asked) =>
         ReferenceEquals(asked, System) || asked is StoreTime ? Instance : asked;

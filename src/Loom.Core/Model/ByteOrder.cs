@@ -1,6 +1,6 @@
 namespace Loom.Store.Model;
 
-/// <summary>Ordinal order of unsigned bytes: the only order of keys there is (T4).</summary>
+/// <summary>Compares keys as sequences of unsigned bytes, which is the only order of keys in Loom (rule T4).</summary>
 internal sealed class ByteOrder : IComparer<ReadOnlyMemory<byte>>
 {
     public static readonly ByteOrder Instance = new();
@@ -8,10 +8,10 @@ internal sealed class ByteOrder : IComparer<ReadOnlyMemory<byte>>
     public int Compare(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceCompareTo(y.Span);
 }
 
-/// <summary>etcd's encoding of ranges (see <see cref="KeyRange"/>) in terms of order.</summary>
+/// <summary>Tests keys against ranges in etcd's encoding (see <see cref="KeyRange"/>).</summary>
 internal static class KeyRangeOrder
 {
-    /// <summary>End is one zero byte: no upper bound.</summary>
+    /// <summary>Returns whether a range has no upper bound, which is encoded as an end of one zero byte.</summary>
     public static bool IsOpenEnded(this KeyRange range) => range.End.Length == 1 && range.End.Span[0] == 0;
 
     public static bool Contains(this KeyRange range, ReadOnlySpan<byte> key)
@@ -25,11 +25,11 @@ internal static class KeyRangeOrder
             && (range.IsOpenEnded() || key.SequenceCompareTo(range.End.Span) < 0);
     }
 
-    /// <summary>A key may be in both.</summary>
+    /// <summary>Returns whether a key may be in both ranges.</summary>
     public static bool Overlaps(this KeyRange range, KeyRange other) =>
         range.Contains(other.Start.Span) || other.Contains(range.Start.Span);
 
-    /// <summary>No key can be in it; not an error.</summary>
+    /// <summary>Returns whether no key can be in the range. Such a range is valid.</summary>
     public static bool IsEmpty(this KeyRange range) =>
         !range.IsSingle && !range.IsOpenEnded() && range.End.Span.SequenceCompareTo(range.Start.Span) <= 0;
 }

@@ -3,10 +3,16 @@ using Loom.Platform;
 
 namespace Loom.Store.Model;
 
-/// <summary>Keys and values as parts of records, whose own equality would ask where the bytes are.</summary>
+/// <summary>
+/// Helpers for keys and values as bytes. Record types hash their content with it, because the default equality of
+/// <c>ReadOnlyMemory</c> compares where the bytes are.
+/// </summary>
 internal static class Bytes
 {
-    /// <summary>Throws at half a surrogate pair. A replacement character would make two keys into one.</summary>
+    /// <summary>
+    /// A UTF-8 encoding that throws at invalid text, such as half a surrogate pair. A replacement character would turn
+    /// two different keys into one.
+    /// </summary>
     public static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     public static int Hash(ReadOnlyMemory<byte> bytes, long more) =>

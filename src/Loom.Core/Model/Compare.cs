@@ -8,8 +8,8 @@ namespace Loom.LowLevel;
 public sealed record Compare
 {
     /// <summary>
-    /// Compares how many keys the range has. etcd has no such condition. With it, a commit notices that a key of a range
-    /// was deleted, without a condition for each key (X1).
+    /// The target that compares how many keys a range has. etcd has no such condition. With it, a commit notices that a
+    /// key of a range was deleted, without a condition for each key (rule X1).
     /// </summary>
     internal const CompareTarget CountTarget = (CompareTarget)100;
 
@@ -44,7 +44,10 @@ public sealed record Compare
     /// <summary>The operand for a value.</summary>
     public ReadOnlyMemory<byte> Value { get; init; }
 
-    /// <summary>The same condition: the bytes of range and operand count, not where they are.</summary>
+    /// <summary>
+    /// Returns whether both are the same condition. The range and the operand are compared by the content of their
+    /// bytes.
+    /// </summary>
     public bool Equals(Compare? other) =>
         other is not null
         && Range == other.Range

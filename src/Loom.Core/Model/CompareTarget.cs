@@ -2,22 +2,22 @@ using System.Text.Json.Serialization;
 
 namespace Loom.LowLevel;
 
-/// <summary>What a compare looks at.</summary>
+/// <summary>The property of a key that a condition compares.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<CompareTarget>))]
 public enum CompareTarget
 {
-    /// <summary>Version of the key; 0 when absent.</summary>
+    /// <summary>The key's version, which is 0 if the key does not exist.</summary>
     Version = 0,
 
-    /// <summary>Create revision; 0 when absent.</summary>
+    /// <summary>The revision at which the key was created, or 0 if it does not exist.</summary>
     Create = 1,
 
-    /// <summary>Mod revision; 0 when absent.</summary>
+    /// <summary>The revision at which the key was last written, or 0 if it does not exist.</summary>
     Mod = 2,
 
-    /// <summary>Value; an absent key fails every value compare.</summary>
+    /// <summary>The key's value. A key that does not exist fails every condition on its value.</summary>
     Value = 3,
 
-    /// <summary>Lease id; 0 when none.</summary>
+    /// <summary>The id of the key's lease, or 0 if it has none.</summary>
     Lease = 4,
 }

@@ -16,8 +16,9 @@ public sealed record DeleteOperation : Operation
     public bool IncludePrevious { get; init; }
 
     /// <summary>
-    /// The maximum size of the deleted keys and values that the result returns, in bytes. A larger delete is refused with
-    /// ResponseTooLarge. The default, 0, sets no limit. Inside a transaction, <see cref="Transaction.MaxBytes"/> applies instead.
+    /// The maximum size of the deleted keys and values that the result returns, in bytes. A larger delete is refused
+    /// with ResponseTooLarge. The default, 0, sets no limit. Inside a transaction, <see cref="Transaction.MaxBytes"/>
+    /// applies instead.
     /// </summary>
     public long MaxBytes { get; init; }
 }

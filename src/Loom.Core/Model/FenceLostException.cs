@@ -1,15 +1,15 @@
 namespace Loom;
 
 /// <summary>
-/// A write under a fence was refused in apply, by every replica alike: the claim of its holder does not stand any more
-/// (<see cref="LoomErrorCode.FenceLost"/>). Nothing was applied.
+/// The store has refused a fenced write, because its writer no longer holds the lock
+/// (<see cref="LoomErrorCode.FenceLost"/>). Every replica decides that alike, and nothing was applied.
 /// </summary>
 public sealed class FenceLostException : LoomException
 {
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the exception with its message and the token of the lost lock.</summary>
     public FenceLostException(string message, FencingToken token)
         : base(LoomErrorCode.FenceLost, message) => Token = token;
 
-    /// <summary>The claim that has gone.</summary>
+    /// <summary>The fencing token of the hold that was lost.</summary>
     public FencingToken Token { get; }
 }

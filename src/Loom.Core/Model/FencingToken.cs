@@ -9,10 +9,10 @@ namespace Loom;
 /// smaller token than it has seen.
 /// </summary>
 /// <remarks>
-/// The epoch counts the restores that lie behind a state. Two clusters that are restored from <em>one</em> backup, one
-/// after the other, have the same epoch, and the second one's revisions begin where the first one's did: give its
-/// restore a larger <c>--bump-revision</c> (<c>LoomBackup</c>), more than the first cluster has written, and
-/// tokens grow on.
+/// The epoch counts the restores that a state has been through. Suppose that two clusters are restored from
+/// <em>one</em> backup, one after the other. They have the same epoch, and the second one's revisions start where the
+/// first one's did. To keep tokens growing, restore the second with a <c>--bump-revision</c> (<c>LoomBackup</c>) that
+/// is larger by more than the first cluster has written.
 /// </remarks>
 public sealed record FencingToken : IComparable<FencingToken>
 {
@@ -39,7 +39,7 @@ public sealed record FencingToken : IComparable<FencingToken>
         : Epoch != other.Epoch ? Epoch.CompareTo(other.Epoch)
         : Revision.CompareTo(other.Revision);
 
-    /// <summary>Same epoch, revision and key.</summary>
+    /// <summary>Returns whether both tokens have the same epoch, revision and key.</summary>
     public bool Equals(FencingToken? other) =>
         other is not null
         && Epoch == other.Epoch
@@ -49,23 +49,23 @@ public sealed record FencingToken : IComparable<FencingToken>
     /// <inheritdoc/>
     public override int GetHashCode() => Revision.Number.GetHashCode();
 
-    /// <summary>Epoch, revision, key: <c>0.17 jobs/694d8c</c>.</summary>
+    /// <summary>Returns the epoch, the revision and the key as text, such as <c>0.17 jobs/694d8c</c>.</summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{Epoch}.{Revision} {Encoding.UTF8.GetString(Key.Span)}");
 
-    /// <summary>Order of tokens.</summary>
+    /// <summary>Returns whether the left token is older than the right one.</summary>
     public static bool operator <(FencingToken left, FencingToken right) =>
         Comparer<FencingToken>.Default.Compare(left, right) < 0;
 
-    /// <summary>Order of tokens.</summary>
+    /// <summary>Returns whether the left token is newer than the right one.</summary>
     public static bool operator >(FencingToken left, FencingToken right) =>
         Comparer<FencingToken>.Default.Compare(left, right) > 0;
 
-    /// <summary>Order of tokens.</summary>
+    /// <summary>Returns whether the left token is older than the right one, or as old.</summary>
     public static bool operator <=(FencingToken left, FencingToken right) =>
         Comparer<FencingToken>.Default.Compare(left, right) <= 0;
 
-    /// <summary>Order of tokens.</summary>
+    /// <summary>Returns whether the left token is newer than the right one, or as new.</summary>
     public static bool operator >=(FencingToken left, FencingToken right) =>
         Comparer<FencingToken>.Default.Compare(left, right) >= 0;
 }

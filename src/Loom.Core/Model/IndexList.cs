@@ -7,13 +7,16 @@ namespace Loom.Store.Model;
 internal sealed record IndexValues(string Index, IReadOnlyList<ReadOnlyMemory<byte>> Values);
 
 /// <summary>
-/// The values that one record has in its indexes, in their stored form. Each index has two <see cref="PackedParts"/>: its
-/// id, and its values, which are packed parts themselves. Every member reads the list of every put, so it is read in place.
-/// The default value is the empty list.
+/// The values that one record has in its indexes, in their stored form. Each index has two <see cref="PackedParts"/>:
+/// its id, and its values, which are packed parts themselves. Every member reads the list of every put, so it is read
+/// in place. The default value is the empty list.
 /// </summary>
 internal readonly struct IndexList
 {
-    /// <summary>The list becomes part of a key, beside the key of its record.</summary>
+    /// <summary>
+    /// The maximum size of a list in bytes. It is limited because the list becomes part of a key, beside the id of its
+    /// record.
+    /// </summary>
     public const int MaxBytes = 60_000;
 
     private readonly ReadOnlyMemory<byte> bytes;
@@ -31,7 +34,9 @@ internal readonly struct IndexList
     /// <summary>How many values it has in all indexes together.</summary>
     public int ValueCount { get; }
 
-    /// <summary>Returns null if the bytes are no list, or name an index twice.</summary>
+    /// <summary>
+    /// Checks and wraps a stored list. It returns null if the bytes are no list, or name an index twice.
+    /// </summary>
     public static IndexList? Read(ReadOnlyMemory<byte> bytes)
     {
         int count = 0;
@@ -59,7 +64,7 @@ internal readonly struct IndexList
         return list.NamesOneTwice() ? null : list;
     }
 
-    /// <summary>The length of a list with these values.</summary>
+    /// <summary>Returns the size in bytes of a list with these values.</summary>
     public static long BytesOf(ReadOnlySpan<IndexValues> list)
     {
         long total = 0;
@@ -91,13 +96,15 @@ internal readonly struct IndexList
         return written;
     }
 
+    /// <summary>Finds the values in one index, without copying them.</summary>
     /// <param name="index">The id of an index in UTF-8.</param>
-    /// <param name="values">Its values as <see cref="PackedParts"/>. They are empty if the list does not name the index.</param>
+    /// <param name="values">Its values as <see cref="PackedParts"/>. They are empty if the list does not name the
+    /// index.</param>
     /// <returns>Whether the list names the index.</returns>
     public bool TryFind(ReadOnlySpan<byte> index, out ReadOnlyMemory<byte> values) =>
         TryFind(new PackedParts(bytes), index, out values);
 
-    /// <summary>The values in one index, or null if the list does not name that index.</summary>
+    /// <summary>Returns the values in one index, or null if the list does not name that index.</summary>
     public IndexValues? Find(string index) =>
         TryFind(Encoding.UTF8.GetBytes(index), out ReadOnlyMemory<byte> values)
             ? new(index, new PackedParts(values).ToList())
@@ -131,7 +138,10 @@ internal readonly struct IndexList
         return total;
     }
 
-    /// <summary>The list of a map is short, and is searched. Only a long one is worth a table.</summary>
+    /// <summary>
+    /// Returns whether the list names an index twice. The list of a map is short, so it is searched. Only a long one is
+    /// worth a hash set.
+    /// </summary>
     private bool NamesOneTwice()
     {
         const int ShortList = 16;

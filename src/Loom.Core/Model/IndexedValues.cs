@@ -2,19 +2,26 @@ using System.Buffers.Binary;
 
 namespace Loom.Store.Model;
 
-/// <summary>Who writes a record, which decides what the store does about the indexes that the write has no values for.</summary>
+/// <summary>
+/// The kind of writer of a record. It decides what the store does about the indexes for which the write has no values.
+/// </summary>
 internal enum IndexedWrite : byte
 {
-    /// <summary>It must have values for every index, or it is refused. A put without any values counts as this.</summary>
+    /// <summary>
+    /// The write must have values for every index, or it is refused. A put without any values counts as this kind.
+    /// </summary>
     Complete = 0,
 
     /// <summary>
-    /// A version of the application that has declared the map in its host. It may be older or newer than others, so the
-    /// record becomes pending in each index that it lacks. Only an enforced index refuses it.
+    /// The writer is a version of the application that has declared the map in its host. It may be older or newer than
+    /// other versions, so the record becomes pending in each index that the writer lacks. Only an enforced index
+    /// refuses the write.
     /// </summary>
     Declared = 1,
 
-    /// <summary>An operator, who cannot run a selector. The record becomes pending in every index.</summary>
+    /// <summary>
+    /// The writer is an operator, who cannot run a selector. The record becomes pending in every index.
+    /// </summary>
     Correction = 2,
 
     /// <summary>
@@ -25,26 +32,28 @@ internal enum IndexedWrite : byte
 }
 
 /// <summary>
-/// What a put tells the store about the indexes of its record (<see cref="PutOperation.IndexedValues"/>). The store cannot
-/// run a selector, so the writer brings the results along.
+/// What a put tells the store about the indexes of its record (<see cref="PutOperation.IndexedValues"/>). The store
+/// cannot run a selector, so the writer brings the results along.
 /// </summary>
-/// <param name="Kind">Who writes.</param>
+/// <param name="Kind">The kind of writer.</param>
 /// <param name="Indexes">One item for each index that the writer has, also if the record has no value in it.</param>
-/// <param name="PendingSeen">
-/// The writer has indexed all records that were pending at this revision, as far as it can read them. The store cannot
-/// check uniqueness against a later one, and so refuses a new value while there is one.
-/// </param>
+/// <param name="PendingSeen">A revision at which the writer has indexed all pending records, as far as it can read
+/// them. The store cannot check uniqueness against a record that became pending later, and so refuses a new unique
+/// value while there is such a record.</param>
 internal readonly record struct IndexedValues(IndexedWrite Kind, IndexList Indexes, long PendingSeen)
 {
     private const int HeaderBytes = 1 + sizeof(long);
 
-    /// <summary>What a put without any values stands for.</summary>
+    /// <summary>The meaning of a put that carries no indexed values.</summary>
     public static IndexedValues None => new(IndexedWrite.Complete, default, 0);
 
-    /// <summary>What an operator's put carries.</summary>
+    /// <summary>The bytes that an operator's put carries.</summary>
     public static ReadOnlyMemory<byte> Correction { get; } = Write(IndexedWrite.Correction, []);
 
-    /// <summary>Returns null if the bytes are not such values. No bytes at all are <see cref="None"/>.</summary>
+    /// <summary>
+    /// Parses the bytes that a put carries. It returns null if they are malformed, and <see cref="None"/> if they are
+    /// empty.
+    /// </summary>
     public static IndexedValues? Read(ReadOnlyMemory<byte> bytes)
     {
         if (bytes.IsEmpty)

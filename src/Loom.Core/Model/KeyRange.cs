@@ -15,10 +15,14 @@ public readonly record struct KeyRange
         End = end;
     }
 
-    /// <summary>Creates the range of all keys from <paramref name="start"/> up to, but not including, <paramref name="end"/>.</summary>
+    /// <summary>
+    /// Creates the range of all keys from <paramref name="start"/> up to, but not including, <paramref name="end"/>.
+    /// </summary>
     /// <param name="start">The first key. An empty text stands for the beginning of the store.</param>
-    /// <param name="end">The key at which the range ends. So <c>new KeyRange("a", "c")</c> has "a" and "bz", and not "c".</param>
-    /// <exception cref="ArgumentException">The end is empty. For a range without an end, call <see cref="From(string)"/>.</exception>
+    /// <param name="end">The key at which the range ends. So <c>new KeyRange("a", "c")</c> has "a" and "bz", and not
+    /// "c".</param>
+    /// <exception cref="ArgumentException">The end is empty. For a range without an end, call
+    /// <see cref="From(string)"/>.</exception>
     public KeyRange(string start, string end)
     {
         ArgumentNullException.ThrowIfNull(start);
@@ -39,22 +43,24 @@ public readonly record struct KeyRange
 
     private static readonly byte[] Zero = [0];
 
-    /// <summary>All keys.</summary>
+    /// <summary>The range of all keys.</summary>
     public static KeyRange All => new(Zero, Zero);
 
-    /// <summary>One key.</summary>
+    /// <summary>Returns the range that has only this key.</summary>
     public static KeyRange Single(ReadOnlyMemory<byte> key) => new(key, default);
 
-    /// <summary>One key, in UTF-8.</summary>
+    /// <summary>Returns the range that has only this key, in UTF-8.</summary>
     public static KeyRange Single(string key) => Single(Bytes.Strict.GetBytes(key));
 
-    /// <summary>All keys from <paramref name="start"/> on, itself included.</summary>
+    /// <summary>Returns the range of all keys from <paramref name="start"/> on, itself included.</summary>
     public static KeyRange From(string start) => From(Bytes.Strict.GetBytes(start));
 
-    /// <summary>All keys from <paramref name="start"/> on, itself included.</summary>
+    /// <summary>Returns the range of all keys from <paramref name="start"/> on, itself included.</summary>
     public static KeyRange From(ReadOnlyMemory<byte> start) => new(start, Zero);
 
-    /// <summary>All keys that begin with <paramref name="prefix"/>; an empty prefix is all keys.</summary>
+    /// <summary>
+    /// Returns the range of all keys that start with <paramref name="prefix"/>. An empty prefix selects all keys.
+    /// </summary>
     public static KeyRange Prefix(ReadOnlyMemory<byte> prefix)
     {
         if (prefix.IsEmpty)
@@ -75,13 +81,15 @@ public readonly record struct KeyRange
         return From(prefix);
     }
 
-    /// <summary>All keys that begin with <paramref name="prefix"/> in UTF-8.</summary>
+    /// <summary>Returns the range of all keys that start with <paramref name="prefix"/> in UTF-8.</summary>
     public static KeyRange Prefix(string prefix) => Prefix(Bytes.Strict.GetBytes(prefix));
 
-    /// <summary>True when the range is one key.</summary>
+    /// <summary>Whether the range is a single key.</summary>
     public bool IsSingle => End.IsEmpty;
 
-    /// <summary>The same start and end: the bytes count, not where they are.</summary>
+    /// <summary>
+    /// Returns whether both ranges have the same start and end, compared by the content of their bytes.
+    /// </summary>
     public bool Equals(KeyRange other) =>
         Start.Span.SequenceEqual(other.Start.Span) && End.Span.SequenceEqual(other.End.Span);
 

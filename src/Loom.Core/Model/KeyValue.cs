@@ -45,7 +45,10 @@ public sealed record KeyValue : ILoomResult
     /// <summary>The lease whose end deletes the key, or <see cref="LeaseId.None"/>.</summary>
     public required LeaseId Lease { get; init; }
 
-    /// <summary>The same version of the same key: the bytes count, not where they are.</summary>
+    /// <summary>
+    /// Returns whether both are the same version of the same key. Key and value are compared by the content of their
+    /// bytes.
+    /// </summary>
     public bool Equals(KeyValue? other) =>
         other is not null
         && (CreateRevision, ModRevision, Version, Lease)
@@ -53,7 +56,10 @@ public sealed record KeyValue : ILoomResult
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span);
 
-    /// <summary>The key as text, and the size and revision of its value. The value may be a secret, so it is left out.</summary>
+    /// <summary>
+    /// Returns the key as text, with the size and the revision of its value. The value may be a secret, so it is left
+    /// out.
+    /// </summary>
     public override string ToString() =>
         $"{System.Text.Encoding.UTF8.GetString(Key.Span)} ({Value.Length} bytes, revision {ModRevision})";
 

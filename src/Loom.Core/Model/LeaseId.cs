@@ -20,7 +20,9 @@ public readonly record struct LeaseId : IFormattable
     /// <summary>Returns the id as 16 hexadecimal digits, which is how <c>loom lease</c> and etcdctl take it.</summary>
     public override string ToString() => Number.ToString("x16", CultureInfo.InvariantCulture);
 
-    /// <summary>Formats <see cref="Number"/> with a format of <see cref="long"/>. Without one, it is hexadecimal.</summary>
+    /// <summary>
+    /// Formats <see cref="Number"/> with a format of <see cref="long"/>. Without one, it is hexadecimal.
+    /// </summary>
     public string ToString(string? format, IFormatProvider? formatProvider) =>
         string.IsNullOrEmpty(format) ? ToString() : Number.ToString(format, formatProvider);
 }

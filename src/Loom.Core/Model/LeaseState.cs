@@ -13,14 +13,17 @@ public sealed record LeaseState
     public required bool Exists { get; init; }
 
     /// <summary>
-    /// The time that it has left unless it is renewed, in whole seconds rounded down; zero: it may end at any moment. Exact
-    /// on the leader; another member may be off by a second, and after a change of leader by more.
+    /// The time that the lease has left unless it is renewed, rounded down to whole seconds. At zero it may end at any
+    /// moment. The time is exact on the leader. Another member may be off by a second, and after a change of leader by
+    /// more.
     /// </summary>
     public TimeSpan Remaining { get; init; }
 
     /// <summary>The time that was granted, and that each renewal gives the lease again.</summary>
     public TimeSpan TimeToLive { get; init; }
 
-    /// <summary>The keys that are deleted when it ends, in order, if they were asked for.</summary>
+    /// <summary>
+    /// The keys that are deleted when the lease ends, in key order. The list is empty unless they were asked for.
+    /// </summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> Keys { get; init; } = [];
 }

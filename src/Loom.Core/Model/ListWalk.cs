@@ -1,6 +1,9 @@
 namespace Loom.Store.Model;
 
-/// <summary>Walks a list of a transaction without an enumerator on the heap. Each member walks each list a dozen times.</summary>
+/// <summary>
+/// Enumerates a list of a transaction without allocating an enumerator. That matters because each member walks each
+/// list a dozen times.
+/// </summary>
 internal struct ListWalk<T>(IReadOnlyList<T> list)
 {
     private readonly int count = list.Count;

@@ -9,19 +9,19 @@ namespace Loom;
 [JsonConverter(typeof(JsonStringEnumConverter<LoomErrorCode>))]
 public enum LoomErrorCode
 {
-    /// <summary>A request that can never work; the message says what is wrong.</summary>
+    /// <summary>The request can never work. The message says what is wrong.</summary>
     InvalidRequest = 1001,
 
     /// <summary>The key is empty.</summary>
     EmptyKey = 1002,
 
-    /// <summary>The key does not exist and the request needs it (ignore value or lease).</summary>
+    /// <summary>The put asks to keep the key's value or lease, but the key does not exist.</summary>
     KeyNotFound = 1003,
 
-    /// <summary>A value was given together with ignore value.</summary>
+    /// <summary>A put has a value, and also asks to keep the stored value.</summary>
     ValueProvided = 1004,
 
-    /// <summary>A lease was given together with ignore lease.</summary>
+    /// <summary>A put has a lease, and also asks to keep the key's lease.</summary>
     LeaseProvided = 1005,
 
     /// <summary>The request is too large.</summary>
@@ -30,10 +30,10 @@ public enum LoomErrorCode
     /// <summary>No quorum of voters can be reached.</summary>
     NoQuorum = 1007,
 
-    /// <summary>A bounded queue is full.</summary>
+    /// <summary>A queue of waiting calls is full. Retry after a pause.</summary>
     Overloaded = 1008,
 
-    /// <summary>The deadline passed; of a write the outcome is unknown.</summary>
+    /// <summary>The deadline of the call has passed. If the call was a write, its outcome is unknown.</summary>
     DeadlineExceeded = 1009,
 
     /// <summary>The store is stopping.</summary>
@@ -51,7 +51,7 @@ public enum LoomErrorCode
     /// <summary>The lease does not exist.</summary>
     LeaseNotFound = 1014,
 
-    /// <summary>Too many operations in a transaction.</summary>
+    /// <summary>A transaction has too many operations.</summary>
     TooManyOperations = 1015,
 
     /// <summary>A key is put twice in a transaction.</summary>
@@ -69,15 +69,15 @@ public enum LoomErrorCode
     /// <summary>A file is damaged.</summary>
     Corruption = 1020,
 
-    /// <summary>This member does not lead.</summary>
+    /// <summary>Only the leader can do this, and this member is not the leader.</summary>
     NotLeader = 1021,
 
-    /// <summary>An unknown sort order or target.</summary>
+    /// <summary>The order or the target of a sort is unknown.</summary>
     InvalidSort = 1022,
 
     /// <summary>
-    /// There is no space for what would make the state larger; deletes, compactions and alarms still work. Nothing was
-    /// applied.
+    /// There is no space for a write that would make the state larger. Deletes, compactions and alarms still work.
+    /// Nothing was applied.
     /// </summary>
     NoSpace = 1023,
 
@@ -87,7 +87,7 @@ public enum LoomErrorCode
     /// </summary>
     CorruptAlarm = 1024,
 
-    /// <summary>What is to be written exists already, and was left as it is.</summary>
+    /// <summary>The file or directory to write exists already, and was left as it is.</summary>
     TargetExists = 1025,
 
     /// <summary>
@@ -111,7 +111,7 @@ public enum LoomErrorCode
     /// <summary>The time to live asked for is longer than a lease may have. Nothing was applied.</summary>
     LeaseTooLong = 1031,
 
-    /// <summary>There are as many leases as there may be. Nothing was applied.</summary>
+    /// <summary>The cluster has reached its maximum number of leases. Nothing was applied.</summary>
     TooManyLeases = 1032,
 
     /// <summary>
@@ -128,22 +128,22 @@ public enum LoomErrorCode
     /// <summary>The name of a role is empty.</summary>
     RoleNameEmpty = 1052,
 
-    /// <summary>No such user, or another password.</summary>
+    /// <summary>The user does not exist, or the password is wrong.</summary>
     AuthenticationFailed = 1053,
 
     /// <summary>A permission was to be granted, and none was given.</summary>
     PermissionNotGiven = 1054,
 
-    /// <summary>It would lock root out, or a permission's range is empty. Nothing was applied.</summary>
+    /// <summary>The change would lock root out, or a permission's range is empty. Nothing was applied.</summary>
     InvalidAuthManagement = 1055,
 
     /// <summary>Users or roles changed again and again while the call was under way. Nothing was applied.</summary>
     AuthRevisionOld = 1056,
 
-    /// <summary>Enabling needs a user named root. Nothing was applied.</summary>
+    /// <summary>Authentication cannot be enabled without a user named root. Nothing was applied.</summary>
     RootUserMissing = 1057,
 
-    /// <summary>Enabling needs the user root to have the role root. Nothing was applied.</summary>
+    /// <summary>Authentication cannot be enabled until the user root has the role root. Nothing was applied.</summary>
     RootRoleMissing = 1058,
 
     /// <summary>A user of this name exists. Nothing was applied.</summary>
@@ -176,12 +176,12 @@ public enum LoomErrorCode
     /// <summary>A password was given for a user that was made without one.</summary>
     NoPasswordUser = 1068,
 
-    /// <summary>There are as many users, roles or permissions as there may be. Nothing was applied.</summary>
+    /// <summary>The maximum number of users, roles or permissions is reached. Nothing was applied.</summary>
     AuthLimitExceeded = 1069,
 
     /// <summary>
-    /// The cluster was restored or recovered, or its disks went back. Revisions from before are not of this history.
-    /// Watches and the calls that were under way end so.
+    /// The cluster was restored or recovered, or its members went back to older disks. Earlier revisions do not belong
+    /// to the new history. Watches and the calls that were under way end with this code.
     /// </summary>
     NewEpoch = 1040,
 
@@ -190,16 +190,17 @@ public enum LoomErrorCode
     /// </summary>
     WatchLost = 1041,
 
-    /// <summary>The client's servers are in a cluster that does not continue the client's. Nothing was sent to it.</summary>
+    /// <summary>
+    /// The client's servers are in a cluster that does not continue the client's. Nothing was sent to it.
+    /// </summary>
     ClusterMismatch = 1042,
 
-    /// <summary>
-    /// A write under a fence was refused: the claim of its holder does not stand any more. Nothing was applied.
-    /// </summary>
+    /// <summary>A fenced write was refused, because its writer no longer holds the lock. Nothing was applied.</summary>
     FenceLost = 1070,
 
     /// <summary>
-    /// A claim has gone before its turn came: its lease ended, or its key was deleted. Nothing is held.
+    /// A caller has lost its place in the queue for a lock or an election, because its lease ended or its key was
+    /// deleted. It holds nothing.
     /// </summary>
     LockWaitAborted = 1071,
 
@@ -215,25 +216,35 @@ public enum LoomErrorCode
     /// <summary>A stored key or value cannot be read as the type that the caller asks for.</summary>
     UnreadableRecord = 1092,
 
-    /// <summary>This process lacks a stored index, a record's version, or a member that it cannot keep. Nothing was applied.</summary>
+    /// <summary>
+    /// This process lacks a stored index, a record's version, or a member that it cannot keep. Nothing was applied.
+    /// </summary>
     OutdatedMap = 1093,
 
     /// <summary>An index was added to a map that has records, and no rebuild has ended since.</summary>
     IndexNotBuilt = 1094,
 
-    /// <summary>A transaction has enqueued a job whose id the queue already has. Nothing of the transaction was applied.</summary>
+    /// <summary>
+    /// A transaction has enqueued a job whose id the queue already has. Nothing of the transaction was applied.
+    /// </summary>
     JobAlreadyExists = 1095,
 
-    /// <summary>The job is unknown, has ended or is being undone, or it has 1,000 unread signals. Nothing was applied.</summary>
+    /// <summary>
+    /// The job is unknown, has ended or is being undone, or it has 1,000 unread signals. Nothing was applied.
+    /// </summary>
     SignalRefused = 1096,
 
-    /// <summary>A sum does not fit into 64 bits. <c>IncrementAsync</c> throws <see cref="OverflowException"/> for it.</summary>
+    /// <summary>
+    /// A sum does not fit into 64 bits. <c>IncrementAsync</c> throws <see cref="OverflowException"/> for it.
+    /// </summary>
     Overflow = 1097,
 
     /// <summary>An insert has found a record with its key. Nothing was applied.</summary>
     RecordExists = 1098,
 
-    /// <summary>A step of <c>loom import</c> does not fit what the cluster holds. Nothing of that step was applied.</summary>
+    /// <summary>
+    /// A step of <c>loom import</c> does not fit what the cluster holds. Nothing of that step was applied.
+    /// </summary>
     ImportRefused = 1100,
 
     /// <summary>A backup has failed its test, because it holds no key. It is not damaged.</summary>

@@ -1,9 +1,11 @@
 namespace Loom;
 
-/// <summary>A call of the store failed. The message says: code, cause, outcome, fix, in that order.</summary>
+/// <summary>
+/// A call of the store has failed. The message gives the code, the cause, the outcome and the fix, in that order.
+/// </summary>
 public class LoomException : Exception
 {
-    /// <summary>Creates it. The message gets the code as its prefix, such as <c>LOOM1007: </c>.</summary>
+    /// <summary>Creates the exception. The message gets the code as its prefix, such as <c>LOOM1007: </c>.</summary>
     public LoomException(
         LoomErrorCode code,
         string message,
@@ -20,16 +22,23 @@ public class LoomException : Exception
     /// <summary>What went wrong.</summary>
     public LoomErrorCode Code { get; }
 
-    /// <summary>For a write: NotApplied (safe to retry) or Unknown.</summary>
+    /// <summary>
+    /// What is known about a write that has failed. After NotApplied it is safe to retry, and after Unknown it may have
+    /// been applied.
+    /// </summary>
     public WriteOutcome Outcome { get; }
 
     /// <summary>
-    /// Nothing was applied, and the same call may succeed after a pause: there was no leader, no quorum, no capacity or
-    /// no response in time. False for an <see cref="OutcomeUnknownException"/>, because a repeat may write twice.
+    /// Whether nothing was applied, and the same call may succeed after a pause, because there was no leader, no
+    /// quorum, no capacity or no response in time. It is false for an <see cref="OutcomeUnknownException"/>, because a
+    /// retry may write twice.
     /// </summary>
     public bool IsTransient => MayRetryIfIdempotent && Outcome != WriteOutcome.Unknown;
 
-    /// <summary>As <see cref="IsTransient"/>, for a write that is safe to apply twice.</summary>
+    /// <summary>
+    /// Whether a retry may succeed. Unlike <see cref="IsTransient"/>, this includes an unknown outcome, so use it only
+    /// for a write that is safe to apply twice.
+    /// </summary>
     internal bool MayRetryIfIdempotent =>
         Code switch
         {

@@ -31,23 +31,24 @@ public sealed class LoomIdentity
     public static LoomIdentity Anonymous { get; } = new(null, null);
 
     /// <summary>
-    /// The user's name, where the process that embeds the store has made sure by itself who calls; else null.
+    /// The user's name, if the process that embeds the store has authenticated the caller by itself. Otherwise it is
+    /// null.
     /// </summary>
     internal string? User { get; }
 
     /// <summary>
-    /// The user with the auth revision at which the password was right, where the embedding process has checked that;
-    /// else null.
+    /// The user and the auth revision at which the password was right, if the embedding process has checked a signed
+    /// token that says so. Otherwise it is null.
     /// </summary>
     internal KnownToken? Statement { get; private init; }
 
-    /// <summary>The token that the caller showed; else null.</summary>
+    /// <summary>The token that the caller has presented, or null.</summary>
     internal string? Token { get; }
 
-    /// <summary>The log's index that the token names; 0: it is no token.</summary>
+    /// <summary>The log index that the token names, or 0 if there is no token or it is malformed.</summary>
     internal long TokenIndex { get; }
 
-    /// <summary>What members know of the token.</summary>
+    /// <summary>The digest of the token, which is all that members know of its secret.</summary>
     internal ReadOnlyMemory<byte> TokenDigest { get; }
 
     /// <summary>
@@ -73,8 +74,9 @@ public sealed class LoomIdentity
     }
 
     /// <summary>
-    /// A user whose password was right at an auth revision, as a signed token says that your process has checked. It
-    /// stands until the user is deleted or has another password, or authentication is disabled.
+    /// Returns the identity of a user whose password was right at an auth revision, according to a signed token that
+    /// this process has checked. It is valid until the user is deleted or gets another password, or authentication is
+    /// disabled.
     /// </summary>
     internal static LoomIdentity FromUser(string name, long authRevision)
     {
@@ -82,7 +84,10 @@ public sealed class LoomIdentity
         return new(null, null) { Statement = new KnownToken(name, authRevision, 0) };
     }
 
-    /// <summary>What the log and the members' tables hold of a token: who reads them cannot use it.</summary>
-    /// <param name="secret">The part before the dot.</param>
+    /// <summary>
+    /// Returns the SHA-256 digest of a token's secret. The log and the members' tables hold only this digest, so
+    /// reading them reveals no usable token.
+    /// </summary>
+    /// <param name="secret">The part of the token before the dot.</param>
     internal static byte[] DigestOf(string secret) => SHA256.HashData(Encoding.UTF8.GetBytes(secret));
 }

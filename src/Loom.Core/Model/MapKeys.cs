@@ -2,22 +2,26 @@ using System.Text;
 
 namespace Loom.Store.Model;
 
-/// <summary>What a key is to the map that it belongs to.</summary>
+/// <summary>The role that a key has in the map to which it belongs.</summary>
 internal enum MapPart
 {
     /// <summary>The store gives the key no meaning.</summary>
     None,
+
+    /// <summary>The key holds a record.</summary>
     Record,
 
     /// <summary>The definition of an index, or a key beside it that says what state the index is in.</summary>
     IndexState,
 
-    /// <summary>A key that only the store writes: an index entry, a pending mark, or a record's list of entries.</summary>
+    /// <summary>
+    /// A key that only the store writes: an index entry, a pending mark, or a record's list of entries.
+    /// </summary>
     Derived,
 }
 
 /// <summary>
-/// The keys of one map. This is a stored format, and the store and every client must agree on it.
+/// Builds and parses the keys of one map. This is a stored format, and the store and every client must agree on it.
 /// <code>
 /// NAME/r/ID                        a record; ID is its key as text
 /// NAME/.version                    exists once a record may have a version above 1
@@ -49,7 +53,10 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     private static ReadOnlySpan<byte> ListsMark => "/i/.entries/"u8;
 
-    /// <summary>The byte FF occurs in no text. The zero before it keeps the lists in the order of their records.</summary>
+    /// <summary>
+    /// The two bytes that end the id in the key of an entry list. The byte FF occurs in no text, and the zero before it
+    /// keeps the lists in the order of their records.
+    /// </summary>
     private static ReadOnlySpan<byte> EndOfId => [0, 0xFF];
 
     public MapKeys(string name)
@@ -59,6 +66,9 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     public KeyRange Records => KeyRange.Prefix(Join(RecordsMark));
 
+    /// <summary>
+    /// The range of the keys that only the store writes: index entries, pending marks and entry lists.
+    /// </summary>
     public KeyRange Derived => KeyRange.Prefix(Join(DerivedMark));
 
     public KeyRange IndexStates => KeyRange.Prefix(Join(StateMark));
@@ -70,7 +80,10 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     public byte[] Version => Join("/.version"u8);
 
-    /// <summary>Finds out whether a key could belong to a map. No name of a map has a part r or i, so the first one decides.</summary>
+    /// <summary>
+    /// Returns the role that a key would have in a map, by its shape alone. No map's name has a part r or i, so the
+    /// first such part of the key decides.
+    /// </summary>
     /// <param name="key">Any key.</param>
     /// <param name="nameLength">How many bytes at the start of the key are the name of that map.</param>
     public static MapPart PartOf(ReadOnlySpan<byte> key, out int nameLength)
@@ -93,12 +106,15 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
         return MapPart.None;
     }
 
-    /// <summary>Whether a key may be one of the <see cref="IndexStates"/> of any map. It is never false for such a key.</summary>
+    /// <summary>
+    /// Returns whether a key may be one of the <see cref="IndexStates"/> of any map. It is never false for such a key.
+    /// </summary>
     public static bool MayBeIndexState(ReadOnlySpan<byte> key) => key.IndexOf(StateMark) >= 0;
 
     /// <summary>
-    /// Whether the store may change a key of <paramref name="read"/> by itself when a command writes
-    /// <paramref name="written"/>, because it keeps the indexes of a map. It may say yes where nothing changes.
+    /// Returns whether a write to <paramref name="written"/> may make the store change a key in
+    /// <paramref name="read"/>, because it maintains the indexes of a map. The result may be true although nothing
+    /// changes.
     /// </summary>
     public static bool MayDerive(KeyRange written, KeyRange read)
     {
@@ -112,8 +128,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
                 && new MapKeys(key[..length]).MayDeriveHere(written, read);
         }
 
-        // A range that has only some of a map's index keys begins or ends inside that map, as does one with only some of
-        // its records. If neither range is so, each has the whole map or none of it, and the two overlap anyway.
+        // A range that has only some of a map's index keys begins or ends inside that map, as does one with only some
+        // of its records. If neither range is so, each has the whole map or none of it, and the two overlap anyway.
         foreach (
             ReadOnlyMemory<byte> end in (ReadOnlySpan<ReadOnlyMemory<byte>>)
                 [written.Start, written.End, read.Start, read.End]
@@ -128,7 +144,10 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
         return false;
     }
 
-    /// <summary>Whether a value of an index is a tuple with a null in it. As in SQL, such values never collide.</summary>
+    /// <summary>
+    /// Returns whether an indexed value is a tuple with a null in it. As in SQL, such values never collide in a unique
+    /// index.
+    /// </summary>
     public static bool HasNull(ReadOnlySpan<byte> value)
     {
         foreach (Range part in value.Split((byte)0))
@@ -144,16 +163,21 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     public byte[] Record(ReadOnlySpan<byte> id) => Join(RecordsMark, id);
 
-    /// <summary>The id in the key of a record.</summary>
+    /// <summary>Returns the id in the key of a record.</summary>
     public ReadOnlyMemory<byte> IdOf(ReadOnlyMemory<byte> record) => record[(name.Length + RecordsMark.Length)..];
 
     public byte[] Definition(string index) => Join(StateMark, Utf8(index));
 
+    /// <summary>Returns one of the keys that say what state an index is in.</summary>
     /// <param name="index">The id of the index.</param>
-    /// <param name="state"><see cref="Built"/>, <see cref="Enforced"/>, <see cref="Problem"/> or <see cref="Duplicates"/>.</param>
+    /// <param name="state"><see cref="Built"/>, <see cref="Enforced"/>, <see cref="Problem"/> or
+    /// <see cref="Duplicates"/>.</param>
     public byte[] State(string index, string state) => Join(StateMark, Utf8($"{index}/{state}"));
 
-    /// <summary>Takes a key of <see cref="IndexStates"/> apart. The state is empty for the definition itself.</summary>
+    /// <summary>
+    /// Splits a key of <see cref="IndexStates"/> into the index's id and the state. The state is empty for the
+    /// definition itself.
+    /// </summary>
     public (string Index, string State) ReadState(ReadOnlySpan<byte> key)
     {
         string rest = Encoding.UTF8.GetString(key[(name.Length + StateMark.Length)..]);
@@ -163,20 +187,25 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     public KeyRange Entries(string index) => KeyRange.Prefix(EntryPrefix(index));
 
-    /// <summary>The entries of all records that have this value.</summary>
+    /// <summary>Returns the range of the entries of all records that have this value in an index.</summary>
     public KeyRange Entries(string index, ReadOnlySpan<byte> value) => KeyRange.Prefix(Entry(index, value, []));
 
     public byte[] Entry(string index, ReadOnlySpan<byte> value, ReadOnlySpan<byte> id) =>
         EntryAfter(EntryPrefix(index), value, id);
 
-    /// <summary>What the keys of all entries of an index begin with.</summary>
+    /// <summary>Returns the prefix of the keys of all entries of an index.</summary>
     public byte[] EntryPrefix(string index) => Join(DerivedMark, Utf8(index + "/"));
 
-    /// <summary>The key of an entry, for a caller that has kept the <see cref="EntryPrefix"/> of its index.</summary>
+    /// <summary>
+    /// Returns the key of an entry, for a caller that has cached the <see cref="EntryPrefix"/> of its index.
+    /// </summary>
     public static byte[] EntryAfter(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> value, ReadOnlySpan<byte> id) =>
         Concat(prefix, value, [0], id);
 
-    /// <summary>The id at the end of an entry's key. No part of an id holds the byte 00, so the separators tell where it begins.</summary>
+    /// <summary>
+    /// Returns the record's id at the end of an entry's key. No part of an id contains the byte 00, so the separators
+    /// tell where the id starts.
+    /// </summary>
     /// <param name="entry">The key of the entry.</param>
     /// <param name="idParts">How many parts the keys of the map have: one, or the length of their tuple.</param>
     public static ReadOnlySpan<byte> IdInEntry(ReadOnlySpan<byte> entry, int idParts)
@@ -190,7 +219,7 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
         return entry[(separator + 1)..];
     }
 
-    /// <summary>The indexed value in an entry's key.</summary>
+    /// <summary>Returns the indexed value in an entry's key.</summary>
     public ReadOnlySpan<byte> ValueInEntry(ReadOnlySpan<byte> entry, string index, int idParts)
     {
         int start = name.Length + DerivedMark.Length + Encoding.UTF8.GetByteCount(index) + 1;
@@ -201,10 +230,10 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     public byte[] Pending(string index, ReadOnlySpan<byte> id) => Join(Utf8($"/i/.pending/{index}/"), id);
 
-    /// <summary>What the key of a record's list of entries begins with.</summary>
+    /// <summary>Returns the prefix of the key that lists the index entries of a record.</summary>
     public byte[] ListPrefix(ReadOnlySpan<byte> id) => Concat(name.Span, ListsMark, id, EndOfId);
 
-    /// <summary>Takes the key of a record's list of entries apart.</summary>
+    /// <summary>Splits the key of a record's entry list into the record's id and the list.</summary>
     public (ReadOnlyMemory<byte> Id, IndexList List) ReadList(ReadOnlyMemory<byte> key)
     {
         ReadOnlyMemory<byte> rest = key[(name.Length + ListsMark.Length)..];
@@ -214,7 +243,10 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 
-    /// <summary>For more than three spreads, a collection expression would fill a list first, and then copy that.</summary>
+    /// <summary>
+    /// Joins four spans with one allocation. For more than three spreads, a collection expression would fill a list
+    /// first, and then copy that.
+    /// </summary>
     private static byte[] Concat(
         ReadOnlySpan<byte> first,
         ReadOnlySpan<byte> second,
@@ -230,7 +262,10 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
         return key;
     }
 
-    /// <summary>Tries each map that the key could lie in. Its name is the key up to one of its slashes.</summary>
+    /// <summary>
+    /// Does the test of <see cref="MayDerive"/> for each map in which <paramref name="key"/> could lie. Such a map's
+    /// name is the key up to one of its slashes.
+    /// </summary>
     private static bool MayDeriveNear(ReadOnlyMemory<byte> key, KeyRange written, KeyRange read)
     {
         for (int length = 0; length < key.Length; length++)

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Loom.Store.Model;
 
 /// <summary>
-/// What makes an operation impossible whatever the state. A client, a member and apply all check it, in etcd's order.
+/// Finds the faults that make an operation invalid whatever the store holds, such as an empty key. Clients, members and
+/// apply all run these checks, in etcd's order. Each check returns the first fault, or null.
 /// </summary>
 internal static class OperationChecks
 {
@@ -94,6 +95,7 @@ internal static class OperationChecks
             )
         );
 
+    /// <summary>Checks the size and the operations of a transaction, and of all transactions nested in it.</summary>
     /// <param name="transaction">The request, or a transaction inside it.</param>
     /// <param name="nesting">How many levels may still follow.</param>
     /// <param name="room">How many more conditions and operations the whole request may have.</param>

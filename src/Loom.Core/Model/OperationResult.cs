@@ -3,7 +3,7 @@ using Loom.Store.Model;
 
 namespace Loom.LowLevel;
 
-/// <summary>Result of one operation.</summary>
+/// <summary>The result of one operation of a transaction.</summary>
 [JsonDerivedType(typeof(PutResult), "put")]
 [JsonDerivedType(typeof(DeleteResult), "delete")]
 [JsonDerivedType(typeof(RangeResult), "range")]

@@ -2,7 +2,9 @@ using System.Buffers.Binary;
 
 namespace Loom.Store.Model;
 
-/// <summary>Walks byte strings that each follow their length in 16 bits. It copies nothing.</summary>
+/// <summary>
+/// Enumerates a sequence of byte strings, each of which is stored after its 16-bit length. It copies nothing.
+/// </summary>
 internal struct PackedParts(ReadOnlyMemory<byte> bytes)
 {
     public const int LengthBytes = sizeof(ushort);
@@ -11,7 +13,9 @@ internal struct PackedParts(ReadOnlyMemory<byte> bytes)
 
     public ReadOnlyMemory<byte> Current { get; private set; }
 
-    /// <summary>Whether all bytes have been walked. After the last part, this is false only if the bytes are malformed.</summary>
+    /// <summary>
+    /// Whether all bytes have been read. After the last part, this is false only if the bytes are malformed.
+    /// </summary>
     public readonly bool IsAtEnd => rest.IsEmpty;
 
     /// <summary>Returns <paramref name="prefix"/>, followed by the parts.</summary>
@@ -42,7 +46,10 @@ internal struct PackedParts(ReadOnlyMemory<byte> bytes)
         free = free[part.Length..];
     }
 
-    /// <summary>Begins a part whose bytes the caller writes next.</summary>
+    /// <summary>
+    /// Writes the length of a part whose bytes the caller writes next, and moves <paramref name="free"/> past that
+    /// length.
+    /// </summary>
     public static void AppendLength(ref Span<byte> free, long length)
     {
         BinaryPrimitives.WriteUInt16BigEndian(free, checked((ushort)length));

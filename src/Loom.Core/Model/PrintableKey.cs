@@ -3,10 +3,12 @@ using System.Text;
 
 namespace Loom.Store.Model;
 
-/// <summary>A key in a message or a record.</summary>
+/// <summary>Formats a key as printable text, for a message or a record.</summary>
 internal static class PrintableKey
 {
-    /// <summary>Other bytes than printable ASCII become \xNN, and so does the backslash.</summary>
+    /// <summary>
+    /// Returns the key with each backslash, and each byte that is not printable ASCII, written as \xNN.
+    /// </summary>
     public static string Escape(ReadOnlyMemory<byte> key)
     {
         StringBuilder text = new();

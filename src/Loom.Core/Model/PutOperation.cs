@@ -30,22 +30,26 @@ public sealed record PutOperation : Operation
     /// <summary>Whether to change only the value, and keep the key's lease. The key must exist.</summary>
     public bool KeepLease { get; init; }
 
-    /// <summary>The value is a number that is added to the stored one (<see cref="StoredNumber"/>). The key keeps its lease.</summary>
+    /// <summary>
+    /// Whether the value is a number to add to the stored one (<see cref="StoredNumber"/>). The key keeps its lease.
+    /// </summary>
     internal bool Adds { get; init; }
 
     /// <summary>
-    /// What the record of a map has in its indexes, as <see cref="Store.Model.IndexedValues.Write"/> gives it. The store
-    /// refuses a put without these into a map that has indexes.
+    /// The values that a map's record has in its indexes, as <see cref="Store.Model.IndexedValues.Write"/> encodes
+    /// them. If the map has indexes, the store refuses a put without them.
     /// </summary>
     internal ReadOnlyMemory<byte> IndexedValues { get; init; }
 
-    /// <summary>It leaves the record as it is, and only replaces index entries.</summary>
+    /// <summary>Whether the put leaves the record as it is, and only replaces its index entries.</summary>
     internal bool OnlyReindexes => IndexedValues.Span is [(byte)IndexedWrite.Reindex, ..];
 
-    /// <summary>What it writes depends on the stored record.</summary>
+    /// <summary>Whether the result of the put depends on the stored record.</summary>
     internal bool ReadsRecord => KeepValue || KeepLease || Adds;
 
-    /// <summary>The same put: the bytes of key and value count, not where they are.</summary>
+    /// <summary>
+    /// Returns whether both are the same put. Key and value are compared by the content of their bytes.
+    /// </summary>
     public bool Equals(PutOperation? other) =>
         other is not null
         && Key.Span.SequenceEqual(other.Key.Span)

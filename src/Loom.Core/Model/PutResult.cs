@@ -6,7 +6,9 @@ public sealed record PutResult : OperationResult
     /// <summary>The revision of the put.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>The key as it was before, if it existed and <see cref="PutOperation.IncludePrevious"/> was set.</summary>
+    /// <summary>
+    /// The key as it was before, if it existed and <see cref="PutOperation.IncludePrevious"/> was set.
+    /// </summary>
     public KeyValue? Previous { get; init; }
 
     /// <summary>

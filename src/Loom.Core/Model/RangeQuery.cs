@@ -43,25 +43,26 @@ public sealed record RangeQuery
     public Revision MaxCreateRevision { get; init; }
 
     /// <summary>
-    /// Refuse, with <see cref="LoomErrorCode.ResponseTooLarge"/>, a response that takes more memory than so many bytes; 0: read
-    /// whatever it is. Most of it is not read then. Only for a query of its own:
-    /// in a transaction <see cref="Transaction.MaxBytes"/> counts.
+    /// The maximum memory that the response may take, in bytes. A larger one is refused with
+    /// <see cref="LoomErrorCode.ResponseTooLarge"/>, before most of it is read. The default, 0, sets no limit. Inside a
+    /// transaction, <see cref="Transaction.MaxBytes"/> applies instead.
     /// </summary>
     public long MaxBytes { get; init; }
 
     /// <summary>
-    /// For pages in key order: the result counts only its own pairs, and its HasMore means that there may be more. At an
-    /// older revision each page would walk the rest of the range to count it.
+    /// Whether the store skips counting the keys beyond the limit, for pages in key order. The result then counts only
+    /// its own keys, and its HasMore means that there may be more. Without this, each page at an older revision would
+    /// walk the rest of the range to count it.
     /// </summary>
     internal bool SkipsCount { get; init; }
 
     /// <summary>Whether the store must look beyond the limit, to count the keys that it does not return.</summary>
     internal bool CountsRest => Limit > 0 && !SkipsCount && !CountOnly && !Range.IsSingle;
 
-    /// <summary>One of the four filters by revision is set.</summary>
+    /// <summary>Whether one of the four filters by revision is set.</summary>
     internal bool IsFiltered =>
         (MinModRevision.Number | MaxModRevision.Number | MinCreateRevision.Number | MaxCreateRevision.Number) != 0;
 
-    /// <summary>A range is a query without options.</summary>
+    /// <summary>Converts a range to a query without options.</summary>
     public static implicit operator RangeQuery(KeyRange range) => new(range);
 }

@@ -11,8 +11,9 @@ public readonly record struct ReadConsistency
         MinimumRevision = revision;
     }
 
-    // Written as JSON with the rest: read back without it, a linearizable read would be a local one.
+    // The mode must be in the JSON too. Read back without it, a linearizable read would become a local one.
     [JsonInclude]
+    // 0 is Local, 1 is AtLeast, 2 is Linearizable, and 3 is Bounded.
     internal byte Mode
     {
         // The zeros of default must mean linearizable: GetAsync(key, default) binds to this type, not to a token.
@@ -20,25 +21,28 @@ public readonly record struct ReadConsistency
         private init => field = (byte)(value ^ 2);
     }
 
-    /// <summary>For AtLeast: the revision that must have been applied here; else 0.</summary>
+    /// <summary>
+    /// The revision that this replica must have applied, for <see cref="AtLeast"/>. It is 0 for any other consistency.
+    /// </summary>
     [JsonInclude]
     public Revision MinimumRevision { get; private init; }
 
-    /// <summary>For <see cref="Bounded"/>: how old the result may be; else null.</summary>
+    /// <summary>How old the result may be, for <see cref="Bounded"/>. It is null for any other consistency.</summary>
     [JsonInclude]
     public TimeSpan? MaxAge { get; private init; }
 
     /// <summary>
-    /// What this replica has applied; may be stale; never waits. While the replica is open it never goes back; after a
-    /// restart it may be some entries older than before, until a leader is heard: use <see cref="AtLeast"/> where that
-    /// matters.
+    /// Reads what this replica has applied. The read never waits, but may be stale. While the replica is open, its data
+    /// never goes back. After a restart it may be a few entries older than before, until the replica hears from a
+    /// leader. Use <see cref="AtLeast"/> where that matters.
     /// </summary>
     public static ReadConsistency Local => new(0, default);
 
     /// <summary>
-    /// Sees every write acknowledged anywhere before the call. It takes one round trip to the leader, or none where this
-    /// replica holds a read lease. With a lease it waits only for writes to the keys that it reads. So the revision of
-    /// its result may be older than an acknowledged write to another key; a read barrier waits for all keys.
+    /// Sees every write acknowledged anywhere before the call. It takes one round trip to the leader, or none where
+    /// this replica holds a read lease. With a lease it waits only for writes to the keys that it reads. So the
+    /// revision of its result may be older than an acknowledged write to another key; a read barrier waits for all
+    /// keys.
     /// </summary>
     public static ReadConsistency Linearizable => new(2, default);
 
@@ -53,7 +57,9 @@ public readonly record struct ReadConsistency
     /// fails as a linearizable one does. It needs no read lease, and slows no write.
     /// </summary>
     /// <param name="maxAge">Zero or more. Below two round trips to the leader, many reads wait for it.</param>
-    /// <remarks>The first such read asks the leader. The replica then keeps itself fresh until a minute after the last.</remarks>
+    /// <remarks>
+    /// The first such read asks the leader. The replica then keeps itself fresh until a minute after the last.
+    /// </remarks>
     /// <exception cref="ArgumentOutOfRangeException">The age is negative.</exception>
     public static ReadConsistency Bounded(TimeSpan maxAge)
     {
@@ -61,15 +67,21 @@ public readonly record struct ReadConsistency
         return new(3, default) { MaxAge = maxAge };
     }
 
-    /// <summary>Linearizable for all keys, so the revision of the result is the newest. etcd's header promises that (R3).</summary>
+    /// <summary>
+    /// A read that is linearizable for all keys, so that the revision of its result is the newest. The header of etcd's
+    /// responses promises that (rule R3).
+    /// </summary>
     internal static ReadConsistency WholeStore { get; } = Linearizable with { Scope = [KeyRange.All] };
 
-    /// <summary>The keys for whose writes a linearizable read waits; null: those that the call itself reads (G7).</summary>
+    /// <summary>
+    /// The keys for whose writes a linearizable read waits. If it is null, they are the keys that the call itself reads
+    /// (rule G7).
+    /// </summary>
     internal IReadOnlyList<KeyRange>? Scope { get; init; }
 
-    /// <summary>True for <see cref="Linearizable"/>.</summary>
+    /// <summary>Whether this is <see cref="Linearizable"/>.</summary>
     public bool IsLinearizable => Mode == 2;
 
-    /// <summary>True for <see cref="Local"/>.</summary>
+    /// <summary>Whether this is <see cref="Local"/>.</summary>
     public bool IsLocal => Mode == 0;
 }

@@ -1,6 +1,9 @@
 namespace Loom.Store.Model;
 
-/// <summary>Refusals → exceptions at the public edge: code, cause, outcome, fix, in that order.</summary>
+/// <summary>
+/// Turns the store's refusals into the exceptions that callers get. Each message gives the code, the cause, the outcome
+/// and the fix, in that order.
+/// </summary>
 internal static class Refusals
 {
     public static LoomException ToException(LoomErrorCode code) => new(code, Message(code));
@@ -10,7 +13,10 @@ internal static class Refusals
             ? ToException(problem.Code)
             : new(problem.Code, $"{problem.Message}. Nothing was applied.");
 
-    /// <summary>With a sentence about this call before the usual text.</summary>
+    /// <summary>
+    /// Creates the exception for a code, with the sentence <paramref name="first"/> about this call before the usual
+    /// text.
+    /// </summary>
     public static LoomException ToException(LoomErrorCode code, string first) => new(code, Message(code, first + " "));
 
     public static LoomException Closed() =>
@@ -24,7 +30,9 @@ internal static class Refusals
             ? $"{first}{error.Cause} {(IsOfReads(code) ? "" : "Nothing was applied. ")}{error.Fix}"
             : "A member of a newer version refused this. Nothing was applied. Give all members the same version.";
 
-    /// <summary>What only a call without a write ends with: it has no outcome.</summary>
+    /// <summary>
+    /// Returns whether only calls without a write end with this code, so that its message names no outcome.
+    /// </summary>
     private static bool IsOfReads(LoomErrorCode code) =>
         code
             is LoomErrorCode.Compacted

@@ -6,10 +6,10 @@ namespace Loom;
 /// </summary>
 internal sealed class ResponseTooLargeException : LoomException
 {
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the exception with its message and the size of the response.</summary>
     public ResponseTooLargeException(string message, long bytes)
         : base(LoomErrorCode.ResponseTooLarge, message) => Bytes = bytes;
 
-    /// <summary>What the whole response takes in memory, about.</summary>
+    /// <summary>The approximate memory that the whole response would take, in bytes.</summary>
     public long Bytes { get; }
 }

@@ -21,22 +21,22 @@ public readonly record struct Revision : IComparable<Revision>, IFormattable
     /// <inheritdoc/>
     public int CompareTo(Revision other) => Number.CompareTo(other.Number);
 
-    /// <summary>Order by number.</summary>
+    /// <summary>Returns whether the left revision is older than the right one.</summary>
     public static bool operator <(Revision left, Revision right) => left.Number < right.Number;
 
-    /// <summary>Order by number.</summary>
+    /// <summary>Returns whether the left revision is newer than the right one.</summary>
     public static bool operator >(Revision left, Revision right) => left.Number > right.Number;
 
-    /// <summary>Order by number.</summary>
+    /// <summary>Returns whether the left revision is older than the right one, or the same.</summary>
     public static bool operator <=(Revision left, Revision right) => left.Number <= right.Number;
 
-    /// <summary>Order by number.</summary>
+    /// <summary>Returns whether the left revision is newer than the right one, or the same.</summary>
     public static bool operator >=(Revision left, Revision right) => left.Number >= right.Number;
 
-    /// <summary>The number.</summary>
+    /// <summary>Returns the revision's number as decimal text.</summary>
     public override string ToString() => Number.ToString(System.Globalization.CultureInfo.InvariantCulture);
 
-    /// <summary>The number in a format of <see cref="long"/>, such as <c>N0</c>.</summary>
+    /// <summary>Formats the revision's number with a format of <see cref="long"/>, such as <c>N0</c>.</summary>
     public string ToString(string? format, IFormatProvider? formatProvider) =>
         string.IsNullOrEmpty(format) ? ToString() : Number.ToString(format, formatProvider);
 }

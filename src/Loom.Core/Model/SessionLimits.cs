@@ -1,11 +1,17 @@
 namespace Loom.Store.Model;
 
-/// <summary>What a client and its server agree on about the session of the client (P6, a write applies once).</summary>
+/// <summary>
+/// The limits on which a client and its server agree for the client's session, which makes a retried write apply only
+/// once (rule P6).
+/// </summary>
 internal static class SessionLimits
 {
     /// <summary>The length of the secret that only the owner of a session knows.</summary>
     public const int SecretBytes = 16;
 
-    /// <summary>The outcomes that a session keeps. No write may be numbered so far above the oldest open one.</summary>
+    /// <summary>
+    /// How many outcomes of writes a session keeps. No write may have a number that far above the oldest write that is
+    /// still open.
+    /// </summary>
     public const int Window = 1024;
 }

@@ -2,11 +2,11 @@ using System.Text.Json.Serialization;
 
 namespace Loom.LowLevel;
 
-/// <summary>Order of a range's response.</summary>
+/// <summary>The direction in which the keys of a range read are sorted.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<SortOrder>))]
 public enum SortOrder : byte
 {
-    /// <summary>Key order.</summary>
+    /// <summary>No direction is asked for, and the keys come in key order.</summary>
     None = 0,
 
     /// <summary>Ascending by the sort target.</summary>

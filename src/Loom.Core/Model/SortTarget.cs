@@ -2,22 +2,22 @@ using System.Text.Json.Serialization;
 
 namespace Loom.LowLevel;
 
-/// <summary>What a range is sorted by.</summary>
+/// <summary>The property by which the keys of a range read are sorted.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<SortTarget>))]
 public enum SortTarget : byte
 {
-    /// <summary>The key.</summary>
+    /// <summary>Sorts by the key itself.</summary>
     Key = 0,
 
-    /// <summary>The version.</summary>
+    /// <summary>Sorts by the key's version.</summary>
     Version = 1,
 
-    /// <summary>The create revision.</summary>
+    /// <summary>Sorts by the revision at which the key was created.</summary>
     Create = 2,
 
-    /// <summary>The mod revision.</summary>
+    /// <summary>Sorts by the revision at which the key was last written.</summary>
     Mod = 3,
 
-    /// <summary>The value.</summary>
+    /// <summary>Sorts by the key's value.</summary>
     Value = 4,
 }

@@ -15,12 +15,15 @@ public sealed record StoreInfo
     /// </summary>
     public TimeSpan ClusterTime { get; init; }
 
-    /// <summary>The name of this member. Null: the store is an observer or a client.</summary>
+    /// <summary>The name of this member, or null if the store is an observer or a client.</summary>
     public string? MemberName { get; init; }
 
-    /// <summary>The datacenter of this process. Empty: its options name none.</summary>
+    /// <summary>The datacenter of this process. It is empty if the options name none.</summary>
     public string Datacenter { get; init; } = "";
 
-    /// <summary>False: the store has no contact with a quorum, or has failed. Writes and linearizable reads wait or fail.</summary>
+    /// <summary>
+    /// Whether the store has contact with a quorum, and has not failed. If not, writes and linearizable reads wait or
+    /// fail.
+    /// </summary>
     public bool HasQuorum { get; init; }
 }

@@ -4,26 +4,30 @@ namespace Loom.Store.Model;
 
 /// <summary>An index as the store has it: its definition and the keys beside it (<see cref="MapKeys"/>).</summary>
 /// <param name="Id">Its <see cref="IndexDefinition.Id"/>.</param>
-/// <param name="Definition">Null if the stored value is damaged.</param>
-/// <param name="Created">The revision that defined it. An index that is dropped and defined again has another.</param>
+/// <param name="Definition">The definition, or null if its stored value is damaged.</param>
+/// <param name="Created">The revision that defined the index. An index that is dropped and defined again gets a new
+/// one.</param>
 internal sealed record StoredIndex(string Id, IndexDefinition? Definition, Revision Created)
 {
     public string Name => IndexDefinition.NameOf(Id);
 
-    /// <summary>Every record has its entries, or is marked as pending.</summary>
+    /// <summary>Whether every record has its entries, or is marked as pending.</summary>
     public bool IsBuilt { get; init; }
 
-    /// <summary>It is unique, and the store refuses every writer of the application that lacks it.</summary>
+    /// <summary>
+    /// Whether the index is unique, and the store refuses every writer of the application that lacks it.
+    /// </summary>
     public bool IsEnforced { get; init; }
 
-    /// <summary>Why its last build failed, or null.</summary>
+    /// <summary>Why the last build of the index failed, or null.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Says which records share a value although the index is unique, or is null.</summary>
+    /// <summary>A text that says which records share a value although the index is unique, or null.</summary>
     public string? Duplicates { get; init; }
 
+    /// <summary>Parses the stored indexes of a map.</summary>
     /// <param name="map">The map.</param>
-    /// <param name="pairs">All of <see cref="MapKeys.IndexStates"/>.</param>
+    /// <param name="pairs">All keys of <see cref="MapKeys.IndexStates"/>, with their values.</param>
     public static StoredIndex[] ReadAll(MapKeys map, IReadOnlyList<KeyValue> pairs)
     {
         ILookup<(string Index, string State), KeyValue> byState = pairs.ToLookup(pair => map.ReadState(pair.Key.Span));

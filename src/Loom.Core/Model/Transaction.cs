@@ -30,21 +30,30 @@ public sealed record Transaction
     public IReadOnlyList<Operation> Failure { get; init; }
 
     /// <summary>
-    /// As <see cref="RangeQuery.MaxBytes"/>, for all that a transaction returns together. Of one that writes it is
-    /// estimated before it is proposed, with both branches: when it is refused, nothing was applied.
+    /// The maximum memory that all results of the transaction may take together, in bytes, like
+    /// <see cref="RangeQuery.MaxBytes"/>. For a transaction that writes, the size of both branches is estimated before
+    /// it is proposed. So if it is refused, nothing was applied.
     /// </summary>
     public long MaxBytes { get; init; }
 
-    /// <summary>The history that the revisions in its conditions are of. Any other refuses it with NewEpoch (H3).</summary>
+    /// <summary>
+    /// The history to which the revisions in the conditions belong. A store in any other history refuses the
+    /// transaction with NewEpoch (rule H3).
+    /// </summary>
     internal StoreHistory? History { get; init; }
 
-    /// <summary>Whether its operations are transactions that are applied one after the other (<see cref="TransactionGroup"/>).</summary>
+    /// <summary>
+    /// Whether its operations are transactions that are applied one after the other (<see cref="TransactionGroup"/>).
+    /// </summary>
     internal bool IsGroup { get; init; }
 
-    /// <summary>What it does in the queue of turns, if anything. No outcome depends on it (X5).</summary>
+    /// <summary>
+    /// The transaction's request to the queue of turns, or null. The queue orders processes that change the same keys,
+    /// and no outcome depends on it (rule X5).
+    /// </summary>
     internal TurnRequest? Turn { get; init; }
 
-    /// <summary>Its puts in both branches, nested ones too, in the order in which they stand.</summary>
+    /// <summary>Returns the puts of both branches, nested ones too, in their order.</summary>
     internal List<PutOperation> Puts()
     {
         List<PutOperation> puts = [];
@@ -63,7 +72,10 @@ public sealed record Transaction
         return puts;
     }
 
-    /// <summary>The same transaction with each put replaced. The function gets them in the order of <see cref="Puts"/>.</summary>
+    /// <summary>
+    /// Returns the same transaction with each put replaced. The function gets the puts in the order of
+    /// <see cref="Puts"/>.
+    /// </summary>
     internal Transaction WithPuts(Func<PutOperation, PutOperation> replace)
     {
         return this with { Success = [.. Success.Select(Replace)], Failure = [.. Failure.Select(Replace)] };
@@ -74,7 +86,7 @@ public sealed record Transaction
             : operation;
     }
 
-    /// <summary>What it may put or delete, in either branch.</summary>
+    /// <summary>Returns the keys and ranges that the transaction may put or delete, in either branch.</summary>
     internal List<KeyRange> Written()
     {
         List<KeyRange> written = new(Success.Count);
@@ -84,8 +96,8 @@ public sealed record Transaction
     }
 
     /// <summary>
-    /// True when neither branch can write: such a transaction needs no log entry. A nested one counts as a write, as in
-    /// etcd.
+    /// Whether neither branch can write, so that the transaction needs no log entry. A nested transaction counts as a
+    /// write, as in etcd.
     /// </summary>
     public bool IsReadOnly =>
         Turn is null && Success.All(o => o is RangeOperation) && Failure.All(o => o is RangeOperation);

@@ -1,19 +1,21 @@
 namespace Loom.Store.Model;
 
 /// <summary>
-/// Transactions that travel in one log entry, because each was built on the writes of those before it (X4). The store
-/// applies them in their order, each with a revision of its own, and stops at the first one that does not succeed.
+/// Packs the transactions of a commit group into one log entry, and unpacks their outcome (rule X4). Each was built on
+/// the writes of those before it. So the store applies them in their order, each with a revision of its own, and stops
+/// at the first one that does not succeed.
 /// </summary>
 /// <remarks>
-/// The outcome of an entry has only 32 bytes, and must be enough after a retry (P2). So it names just the number of applied
-/// transactions and the last revision. The other revisions follow from that, because each transaction that
-/// <see cref="MayChange"/> something makes exactly one. If it makes none, as a delete of an empty range does, the group ends there.
+/// The outcome of an entry has only 32 bytes, and must be enough after a retry (rule P2). So it names just the number
+/// of applied transactions and the last revision. The other revisions follow from that, because each transaction that
+/// <see cref="MayChange"/> something makes exactly one. If it makes none, as a delete of an empty range does, the group
+/// ends there.
 /// </remarks>
 internal static class TransactionGroup
 {
     public const int MaxTransactions = 1000;
 
-    /// <summary>What is sent for these transactions. None of them may have a failure branch.</summary>
+    /// <summary>Returns the one transaction to send for all of these. None of them may have a failure branch.</summary>
     public static Transaction Of(IReadOnlyList<Transaction> transactions) =>
         transactions is [{ } only]
             ? only
@@ -28,8 +30,8 @@ internal static class TransactionGroup
         && group.Success.All(static one => one is NestedOperation { Transaction.Failure.Count: 0 });
 
     /// <summary>
-    /// One transaction of a group, as the store applies it. The conditions of the group itself, such as a fence, count
-    /// for each. Its failure branch runs only if the first one fails.
+    /// Returns one transaction of a group, as the store applies it. The conditions of the group itself, such as a
+    /// fence, are added to each. The group's failure branch runs only if the first transaction fails.
     /// </summary>
     public static Transaction At(Transaction group, int position)
     {
@@ -39,7 +41,9 @@ internal static class TransactionGroup
         return new Transaction(compares, own.Success, position == 0 ? group.Failure : []);
     }
 
-    /// <summary>Whether a transaction does more than delete keys that its own conditions require to be missing.</summary>
+    /// <summary>
+    /// Returns whether a transaction does more than delete keys that its own conditions require to be missing.
+    /// </summary>
     public static bool MayChange(Transaction transaction)
     {
         if (!transaction.Success.All(static write => write is DeleteOperation { Range.IsSingle: true }))
@@ -58,7 +62,10 @@ internal static class TransactionGroup
         return transaction.Success.Any(write => !missing.Contains(((DeleteOperation)write).Range));
     }
 
-    /// <summary>The revision of each transaction that was applied. The rest were not applied.</summary>
+    /// <summary>
+    /// Returns the revision of each transaction that was applied. The transactions beyond the end of the array were not
+    /// applied.
+    /// </summary>
     public static Revision[] RevisionsOf(IReadOnlyList<Transaction> transactions, TransactionResult result)
     {
         long applied =

@@ -1,8 +1,8 @@
 namespace Loom.Store.Model;
 
 /// <summary>
-/// Names a place in the queue in which processes wait to change the same keys (X5). It travels with a transaction. One
-/// that only joins or leaves the queue has no conditions and no operations.
+/// A request about a place in the queue of turns, in which processes wait to change the same keys (rule X5). It travels
+/// with a transaction. A transaction that only joins or leaves the queue has no conditions and no operations.
 /// </summary>
 /// <remarks>
 /// The result of a join has <see cref="TransactionResult.Succeeded"/> if no place is ahead of this one any more. Its
@@ -13,13 +13,21 @@ namespace Loom.Store.Model;
 /// <param name="Keys">For a join, the keys and ranges that other writers should leave alone during the turn.</param>
 internal sealed record TurnRequest(long Ticket, TurnStep Step, IReadOnlyList<KeyRange> Keys)
 {
-    /// <summary>A place ends after this time without a join. So a process that dies holds the others up no longer.</summary>
+    /// <summary>
+    /// How long a place lasts without another join. So a process that dies holds the others up no longer than this.
+    /// </summary>
     public const int LifetimeMilliseconds = 1000;
 
-    /// <summary>A join returns after this time even if others are still ahead, so that the next one comes in time.</summary>
+    /// <summary>
+    /// How long a join waits at most. It then returns even if other places are still ahead, so that the next join
+    /// renews the place in time.
+    /// </summary>
     public const int RenewalMilliseconds = 250;
 
-    /// <summary>No turn lasts longer. A write that is held back so long still ends within the default timeout of a client.</summary>
+    /// <summary>
+    /// The maximum length of a turn. A write that is held back this long still ends within the default timeout of a
+    /// client.
+    /// </summary>
     public const int MaxTurnMilliseconds = 5000;
 
     public const int MaxKeys = 20_000;

@@ -19,23 +19,28 @@ public sealed record WatchBatch : ILoomResult
         Events = events;
     }
 
-    /// <summary>The watch has delivered all changes through this revision. To resume it, begin at the next one.</summary>
+    /// <summary>
+    /// The watch has delivered all changes through this revision. To resume it, begin at the next one.
+    /// </summary>
     public required Revision Revision { get; init; }
 
     /// <summary>The changes. There are none in a batch that only reports progress.</summary>
     public required IReadOnlyList<WatchEvent> Events { get; init; }
 
     /// <summary>
-    /// The newest revision of this replica when the batch was made; far from <see cref="Revision"/> while the watch is
-    /// reading history.
+    /// The newest revision of this replica when the batch was made. It is far ahead of <see cref="Revision"/> while the
+    /// watch is reading history.
     /// </summary>
     public Revision StoreRevision { get; init; }
 
     /// <summary>
-    /// Whether these changes come from the history, because the watch began in the past or its reader has fallen behind.
+    /// Whether these changes come from the history, because the watch began in the past or its reader has fallen
+    /// behind.
     /// </summary>
     public bool IsCatchingUp { get; init; }
 
-    /// <summary>Whether the batch has no events, and only reports that nothing has changed through <see cref="Revision"/>.</summary>
+    /// <summary>
+    /// Whether the batch has no events, and only reports that nothing has changed through <see cref="Revision"/>.
+    /// </summary>
     public bool IsProgress => Events.Count == 0;
 }

@@ -1,6 +1,8 @@
 namespace Loom.Store.Model;
 
-/// <summary>What makes a watch impossible whatever the state.</summary>
+/// <summary>
+/// Refuses a watch that is invalid whatever the store holds: one of an empty range, or from a negative revision.
+/// </summary>
 internal static class WatchChecks
 {
     private static readonly RequestError EmptyRange = new(

@@ -1,12 +1,13 @@
 namespace Loom;
 
 /// <summary>
-/// A watch cannot go on, or not begin, because the history that it needs is gone
-/// (<see cref="LoomErrorCode.Compacted"/>), or was another one (<see cref="LoomErrorCode.NewEpoch"/>).
+/// A watch cannot start or go on, because the history that it needs is compacted
+/// (<see cref="LoomErrorCode.Compacted"/>), or the cluster now has another history
+/// (<see cref="LoomErrorCode.NewEpoch"/>).
 /// </summary>
 public sealed class WatchCompactedException : LoomException
 {
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the exception with its message and the oldest revision that can still be watched.</summary>
     public WatchCompactedException(string message, Revision compactRevision)
         : this(LoomErrorCode.Compacted, message, compactRevision) { }
 

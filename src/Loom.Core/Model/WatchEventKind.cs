@@ -6,9 +6,9 @@ namespace Loom;
 [JsonConverter(typeof(JsonStringEnumConverter<WatchEventKind>))]
 public enum WatchEventKind
 {
-    /// <summary>It was put.</summary>
+    /// <summary>The key was put.</summary>
     Put,
 
-    /// <summary>It was deleted.</summary>
+    /// <summary>The key was deleted.</summary>
     Delete,
 }

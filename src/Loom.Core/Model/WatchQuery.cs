@@ -12,13 +12,15 @@ public sealed record WatchQuery
     public KeyRange Range { get; init; }
 
     /// <summary>
-    /// The first revision whose events are delivered. 0 (default): those after the call. One that is not written yet:
-    /// silence until then. One below the compacted revision: the watch ends at once with
-    /// <see cref="LoomErrorCode.Compacted"/>.
+    /// The first revision whose events are delivered. By default the watch delivers the changes after the call. If the
+    /// revision is not written yet, the watch waits for it. If it is below the compacted revision, the watch ends at
+    /// once with <see cref="LoomErrorCode.Compacted"/>.
     /// </summary>
     public Revision From { get; init; }
 
-    /// <summary>The history that <see cref="From"/> is of. Null: that of the store at the call.</summary>
+    /// <summary>
+    /// The history to which <see cref="From"/> belongs. If it is null, that is the store's history at the call.
+    /// </summary>
     internal StoreHistory? History { get; init; }
 
     /// <summary>Whether to deliver puts. The default is true.</summary>
@@ -28,23 +30,23 @@ public sealed record WatchQuery
     public bool IncludeDeletes { get; init; } = true;
 
     /// <summary>
-    /// Each event holds the pair that was there before, unless there was none or compaction took it. Costs a read for
-    /// each event.
+    /// Whether each event should have the key as it was before, unless it did not exist or that version is compacted.
+    /// This costs a read for each event.
     /// </summary>
     public bool IncludePrevious { get; init; }
 
     /// <summary>
-    /// Where nothing happens for <c>LoomOptions.WatchProgressInterval</c>, deliver an empty batch that says up
-    /// to where that is known.
+    /// Whether to deliver an empty batch when nothing has happened for <c>LoomOptions.WatchProgressInterval</c>. That
+    /// batch says through which revision nothing has changed.
     /// </summary>
     public bool IncludeProgress { get; init; }
 
     /// <summary>
-    /// Also deliver an empty batch as soon as the watch has read all history, and then every two seconds while only other
-    /// keys change. A reader that stores its progress must not wait ten minutes for it.
+    /// Whether to also deliver an empty batch as soon as the watch has read all history, and then every two seconds
+    /// while only other keys change. A reader that stores its progress must not wait ten minutes for such a batch.
     /// </summary>
     internal bool IncludeBookmarks { get; init; }
 
-    /// <summary>A range is a query without options.</summary>
+    /// <summary>Converts a range to a query without options.</summary>
     public static implicit operator WatchQuery(KeyRange range) => new(range);
 }

@@ -3,14 +3,14 @@ using System.Net.Security;
 namespace Loom.Store.Options;
 
 /// <summary>
-/// The names under which suites of TLS are written: those of the standard, and Go's two short ones, which hardened
-/// configurations of etcd still have.
+/// Parses the names of TLS cipher suites: those of the standard, and Go's two short ones, which hardened configurations
+/// of etcd still have.
 /// </summary>
 internal static class CipherSuiteNames
 {
     public const string Expected = "names of suites such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, with commas";
 
-    /// <summary>Null: no suite has this name.</summary>
+    /// <summary>Returns the cipher suite with this name, or null if there is none.</summary>
     public static TlsCipherSuite? Find(string name) =>
         name switch
         {

@@ -1,14 +1,17 @@
 namespace Loom.Store.Options;
 
-/// <summary>"Did you mean": the nearest of the known words, if one is near enough.</summary>
+/// <summary>Suggests a known word for a misspelt one, for a "did you mean" in a message.</summary>
 internal static class Spelling
 {
+    /// <summary>Returns the nearest of the known words, or null if none is near enough.</summary>
     public static string? Nearest(string word, IEnumerable<string> known) =>
         known
             .Where(one => Distance(word, one) <= Math.Max(word.Length > 4 ? 2 : 1, word.Length / 3))
             .MinBy(one => Distance(word, one));
 
-    /// <summary>Edits between two words; a swap of neighbours is one, and case does not count.</summary>
+    /// <summary>
+    /// Returns the edit distance between two words. A swap of neighbours counts as one edit, and case is ignored.
+    /// </summary>
     private static int Distance(string a, string b)
     {
         int[,] d = new int[a.Length + 1, b.Length + 1];

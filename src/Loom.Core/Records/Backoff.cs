@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Loom.Store.Records;
 
-/// <summary>The pauses of a call that waits for an index: from 2 ms up to 250 ms, until its timeout is over.</summary>
+/// <summary>
+/// Exponential backoff for a call that waits for an index. The delays double from 2 ms up to 250 ms, until the timeout
+/// is over.
+/// </summary>
 internal sealed class Backoff(TimeSpan timeout)
 {
     private const int MaxMilliseconds = 250;
@@ -10,10 +13,11 @@ internal sealed class Backoff(TimeSpan timeout)
     private readonly long began = Stopwatch.GetTimestamp();
     private int milliseconds = 1;
 
-    /// <summary>How often it has waited.</summary>
+    /// <summary>The number of delays so far.</summary>
     public int Waits { get; private set; }
 
-    /// <returns>False if the timeout is over. It has not waited then.</returns>
+    /// <summary>Waits for the next delay.</summary>
+    /// <returns>False, without waiting, if the timeout is over.</returns>
     public async ValueTask<bool> WaitAsync(CancellationToken ct)
     {
         if (Stopwatch.GetElapsedTime(began) >= timeout)

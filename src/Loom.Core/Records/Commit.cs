@@ -4,30 +4,41 @@ using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
-/// <summary>What one run of a function has read and written, as one transaction for the store. The reads become its conditions (X1).</summary>
-/// <param name="run">The run.</param>
-/// <param name="error">What the function has thrown. The commit then writes nothing, and only checks the reads.</param>
+/// <summary>
+/// Turns one finished run of a transaction's function into a transaction for the store: its reads become the
+/// conditions, and its writes the operations (rule X1).
+/// </summary>
+/// <param name="run">The transaction object through which the function has read and written.</param>
+/// <param name="error">The exception that the function has thrown, or null. With an exception, the commit writes
+/// nothing and only checks the reads.</param>
 internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
 {
     private readonly IReadOnlyList<Operation> writes = error is null ? LastWrites.Of(run.Reads.Writes.All) : [];
     private readonly TransactionReads reads = run.Reads;
 
+    /// <summary>Whether the commit writes nothing.</summary>
     public bool IsEmpty => writes.Count == 0;
 
-    /// <summary>The caller gets this exception if the conditions hold.</summary>
+    /// <summary>
+    /// The exception that the function has thrown, or null. The caller gets it only if the conditions hold.
+    /// </summary>
     public ExceptionDispatchInfo? Error => error;
 
-    /// <summary>The leases that its puts with a time to live still need, or null if it has no such put.</summary>
+    /// <summary>The leases that puts with a time to live still need, or null if there is no such put.</summary>
     public PendingLeases? Leases => error is null ? run.Leases : null;
 
-    /// <summary>The maps that it puts records into.</summary>
+    /// <summary>The maps whose records the commit writes.</summary>
     public IReadOnlyCollection<MapIndexes> Maps => error is null ? run.Maps : [];
 
-    /// <summary>A key that was read, for a message.</summary>
+    /// <summary>The first key that was read, as text for an error message.</summary>
     public string Subject => reads.Set.Conditions is [{ } first, ..] ? KeyText.Of(first.Range.Start) : "";
 
-    /// <summary>The keys and ranges that it both reads and writes. Two commits that share one would conflict.</summary>
-    /// <param name="includesAllReads">Adds what it only reads, for a call that keeps losing against the writers of that.</param>
+    /// <summary>
+    /// Returns the keys and ranges that the commit both reads and writes. Two concurrent commits that share one of them
+    /// would conflict.
+    /// </summary>
+    /// <param name="includesAllReads">Whether to add what the commit only reads. That is for a call that keeps losing
+    /// against the writers of those keys.</param>
     public KeyRange[] ContendedKeys(bool includesAllReads)
     {
         List<KeyRange> written = ToTransaction(null).Written();
@@ -55,6 +66,9 @@ internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
     public Transaction ToTransaction(StoreHistory? history) =>
         new(reads.Set.Conditions, writes, []) { History = history };
 
+    /// <summary>
+    /// Returns whether a written key lies in a range that was read, or may change an index entry in it.
+    /// </summary>
     private static bool ChangesRange(List<KeyRange> written, KeyRange read)
     {
         if (read.IsSingle)

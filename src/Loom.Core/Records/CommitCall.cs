@@ -5,9 +5,22 @@ using Loom.Store.Transactions;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// The attempts of one call of a <see cref="CommitLoop"/>. Another attempt follows only when the store has said that the
-/// last one changed nothing (X3). An unknown outcome is an exception, and ends the call.
+/// Runs the attempts of one call of a <see cref="CommitLoop"/>. Each attempt runs the function, sends what it has
+/// built, and decides whether to return, to throw or to retry.
 /// </summary>
+/// <remarks>
+/// <para>The function reads without a read barrier, so it may see stale data. That is harmless if it writes, because
+/// the conditions of the commit then fail. But a function may also throw, or decide not to write, because of stale
+/// data. And a retry must never apply a commit twice. So this class keeps three invariants (rule X3):</para>
+/// <list type="bullet">
+/// <item>The function runs again only if it is certain that nothing of the last attempt was applied. An unknown outcome
+/// is thrown, and ends the call.</item>
+/// <item>An exception of a function that has read reaches the caller only if those reads were current. Otherwise the
+/// function runs again.</item>
+/// <item>A run that writes nothing skips the commit only if it has read a revision with all writes that were
+/// acknowledged before the call.</item>
+/// </list>
+/// </remarks>
 internal sealed class CommitCall : IDisposable
 {
     private readonly Delegate function;
@@ -15,9 +28,10 @@ internal sealed class CommitCall : IDisposable
     private readonly CommitRoute route;
     private readonly CommitTrace trace = new();
 
-    // Whether this replica has applied all that was acknowledged before the call.
+    // Whether this replica is known to have applied all writes that were acknowledged before the call.
     private bool isFresh;
 
+    // How many attempts have failed because the lease for a time to live was gone.
     private int lostLeases;
     private Backoff? indexWait;
 
@@ -31,7 +45,8 @@ internal sealed class CommitCall : IDisposable
 
     private ILoomStore Store => call.Loop.Store;
 
-    /// <summary>Runs the function, and commits what it has built. Returns the revision, or null if the function must run again.</summary>
+    /// <summary>Runs the function once, and commits what it has built.</summary>
+    /// <returns>The revision of the commit, or null if the function must run again.</returns>
     public async ValueTask<Revision?> AttemptAsync()
     {
         call.Token.ThrowIfCancellationRequested();
@@ -46,7 +61,8 @@ internal sealed class CommitCall : IDisposable
 
         trace.Built(commit);
 
-        // Reads of one revision that is newer than the call need no check. So a reader wins against any writer.
+        // A run that has only read, at one revision that is no older than the call, needs no check. So a function that
+        // writes nothing never loses against a writer.
         bool hasNoFence = call.Loop.Send is null || call.Loop.IsFresh;
         if (commit.IsEmpty && hasNoFence && !history.HasEnded && IsCertain(reads) && reads.Revision != 0)
         {
@@ -74,7 +90,10 @@ internal sealed class CommitCall : IDisposable
         trace.Dispose();
     }
 
-    /// <summary>A method of its own: the run stays current for the function's awaits, and ends for the caller here.</summary>
+    /// <summary>
+    /// Calls the function inside its run. This is a separate async method, so that the run is current across the
+    /// function's awaits, and is no longer current once this method returns.
+    /// </summary>
     private static async ValueTask CallAsync(Delegate function, LoomTransaction builder)
     {
         TransactionReads.Enter(builder.Reads);
@@ -101,10 +120,13 @@ internal sealed class CommitCall : IDisposable
         }
     }
 
-    /// <summary>Whether the run has seen only committed writes, and all that were acknowledged before the call.</summary>
+    /// <summary>
+    /// Returns whether the run has seen only committed writes, including all that were acknowledged before the call.
+    /// </summary>
     private bool IsCertain(TransactionReads reads) => isFresh && !reads.FollowsOthers;
 
-    /// <summary>Returns null if this run does not count, and the next one may begin.</summary>
+    /// <summary>Runs the function, and returns what it has built.</summary>
+    /// <returns>The commit, or null if this run is discarded and the next one may start.</returns>
     private async ValueTask<Commit?> TryBuildAsync(TransactionReads reads)
     {
         LoomTransaction builder = new(reads) { Fence = call.Loop.Fence };
@@ -133,8 +155,9 @@ internal sealed class CommitCall : IDisposable
             throw TransactionErrors.WritesDirectly();
         }
 
-        // An exception counts only if what it rests on is true. In a group, the conditions of the run show that. Otherwise
-        // the function runs again behind a barrier. After one, the store also knows the date of the cluster (T6).
+        // An exception counts only if the reads that led to it were current. In a group, the conditions of the run
+        // check that. Otherwise the function runs again after a read barrier. After a barrier, the store also knows the
+        // date of the cluster (rule T6).
         bool doubtsError = error is not null && !reads.MustRepeat && (route.Earlier is null || reads.WasTooOld);
         if (doubtsError || (builder.LacksDate && !isFresh))
         {
@@ -162,7 +185,10 @@ internal sealed class CommitCall : IDisposable
         return call.IsSpent ? throw TypedErrors.AlwaysCompacted() : null;
     }
 
-    /// <summary>Returns null if the function should run again, and otherwise throws what the caller is to see.</summary>
+    /// <summary>
+    /// Sends a commit, and handles the refusals that a retry can overcome. Any other error is thrown to the caller.
+    /// </summary>
+    /// <returns>The revision of the commit, or null if nothing was applied and the function should run again.</returns>
     private async ValueTask<Revision?> CommitAsync(Commit commit, Transaction transaction, long revisionRead)
     {
         foreach (MapIndexes map in commit.Maps)
@@ -200,7 +226,8 @@ internal sealed class CommitCall : IDisposable
         catch (LoomException refusal)
             when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied } && !call.IsSpent)
         {
-            // The function has read the old history, so it runs again (H3).
+            // The cluster was restored or has gone back. The function has read the old history, so it runs again (rule
+            // H3).
         }
 
         if (call.Losses > losses)
@@ -211,6 +238,10 @@ internal sealed class CommitCall : IDisposable
         return null;
     }
 
+    /// <summary>
+    /// Handles a conflict: throws if the call has used up its timeout and its minimum of retries, and otherwise
+    /// prepares the next run.
+    /// </summary>
     private async ValueTask NoteLossAsync(Commit commit)
     {
         trace.Conflict();
@@ -219,13 +250,15 @@ internal sealed class CommitCall : IDisposable
             throw TypedErrors.Conflict(call.Keys.Length > 0 ? call.Subject : commit.Subject, call.Losses);
         }
 
-        // A read by a lease has waited only for its own keys, and the next run may read others (G7).
+        // A commit without writes is checked as a read. Under a read lease, that read has waited only for its own keys,
+        // and the next run may read other keys (rule G7).
         if (commit.IsEmpty && !isFresh)
         {
             await RefreshAsync().ConfigureAwait(false);
         }
 
-        // A write's response came when this replica had applied it, and so all that was acknowledged before.
+        // The response to a write arrives only when this replica has applied it, and with it all that was acknowledged
+        // before.
         isFresh = true;
     }
 
@@ -235,7 +268,10 @@ internal sealed class CommitCall : IDisposable
         isFresh = true;
     }
 
-    /// <summary>Returns when the function should run again, and otherwise throws what the caller is to see.</summary>
+    /// <summary>
+    /// Handles a commit that the store has refused because of an index. It returns if the function should run again,
+    /// and otherwise throws the error that the caller is to see.
+    /// </summary>
     private async ValueTask ResolveAsync(Commit commit, Transaction refused, LoomException refusal)
     {
         // This may wait for a build. Other calls on the same keys need not wait with it.
@@ -248,8 +284,8 @@ internal sealed class CommitCall : IDisposable
             await cause.ResolveAsync(refusal.Code, mayWait, call.Token).ConfigureAwait(false);
         }
 
-        bool cannotBeMended = refusal.Code == LoomErrorCode.OutdatedMap && IndexRefusal.BypassesMaps(refused);
-        if (!mayWait || (cannotBeMended && indexWait.Waits > 1))
+        bool cannotBeFixed = refusal.Code == LoomErrorCode.OutdatedMap && IndexRefusal.BypassesMaps(refused);
+        if (!mayWait || (cannotBeFixed && indexWait.Waits > 1))
         {
             ExceptionDispatchInfo.Throw(refusal);
         }

@@ -1,26 +1,40 @@
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Calls of one process that change the same keys, and commit together (X4). The group waits for its turn among the
-/// processes, lets the calls run their functions one after the other, and sends all transactions in one log entry.
+/// A group of calls in one process that change the same keys, and therefore commit together (rule X4).
 /// </summary>
-/// <remarks>The lock of the <see cref="CommitQueue"/> guards its properties.</remarks>
+/// <remarks>
+/// <para>If each call on a busy key waited for the round trip of the call before it, the key would take only one write
+/// for each round trip. A group instead waits for its turn among the processes (<see cref="GroupTurn"/>), lets its
+/// calls run their functions one after the other, and sends all their transactions in one log entry
+/// (<see cref="GroupRound"/>).</para>
+/// <para>A group ends after one round, unless it had the turn and still lost a conflict. The queue then sorts the calls
+/// that are left into new groups. The lock of the <see cref="CommitQueue"/> guards the properties of a group.</para>
+/// </remarks>
 internal sealed class CommitGroup(CommitQueue queue)
 {
+    /// <summary>The keys that the queue has assigned to this group.</summary>
     public List<KeyRange> Keys { get; } = [];
 
+    /// <summary>The calls that wait at this group. The list may still hold calls that have stopped waiting.</summary>
     public List<QueuedCall> Waiting => field ??= [];
 
     /// <summary>The position in <see cref="Waiting"/> from which the present round looks for its next call.</summary>
     public int Next { get; set; }
 
+    /// <summary>
+    /// Whether the group is at work: it runs its rounds, or a single call holds it and sends its own transaction.
+    /// </summary>
     public bool HasStarted { get; set; }
 
     public bool IsFull =>
         Waiting.Count >= CommitQueue.MaxCallers
         && Waiting.Count(static call => call.IsWaiting) >= CommitQueue.MaxCallers;
 
-    /// <summary>Starts it on the thread pool, without the context of any caller. One without calls stays as it is.</summary>
+    /// <summary>
+    /// Starts the group on the thread pool, without the execution context of any caller. It does nothing if the group
+    /// has started already, or has no calls.
+    /// </summary>
     public void Start()
     {
         if (!HasStarted && Waiting.Count > 0)
@@ -30,7 +44,9 @@ internal sealed class CommitGroup(CommitQueue queue)
         }
     }
 
-    /// <summary>Of the keys of these calls, those that several of them have. A single call shares all of its keys.</summary>
+    /// <summary>
+    /// Returns the keys that more than one of these calls has. For a single call, it returns all its keys.
+    /// </summary>
     private static KeyRange[] SharedKeys(List<QueuedCall> calls) =>
         calls is [{ } only]
             ? only.Keys
@@ -59,7 +75,8 @@ internal sealed class CommitGroup(CommitQueue queue)
                 await round.CollectAsync().ConfigureAwait(false);
                 bool hasLost = await round.CommitAsync().ConfigureAwait(false);
 
-                // A write that was under way when the turn came may still get in between. The turn is kept for that.
+                // A write that was already under way when the turn came may still win against the group. The group then
+                // keeps its turn, and runs another round.
                 if (!hasTurn || !hasLost)
                 {
                     contended = hasTurn ? SharedKeys(round.Calls) : null;

@@ -1,10 +1,16 @@
 namespace Loom.Store.Records;
 
 /// <summary>
-/// The one loop that reads, decides and writes. It runs a function and sends what that has built, until no other writer
-/// comes between the two (X3). This type holds the settings, and <see cref="CommitCall"/> the state of one call.
+/// Runs a transaction's function with optimistic concurrency: it runs the function, sends what that has built, and
+/// retries until no other writer comes between the two (rule X3).
 /// </summary>
-/// <param name="Store">What the function reads.</param>
+/// <remarks>
+/// <para>This is the one retry loop behind <c>CommitAsync</c>, updates, inserts and every other write that reads first.
+/// The type holds only the settings, and <see cref="CommitCall"/> has the state and the rules of one call.</para>
+/// <para>An attempt passes through these types: <see cref="TransactionReads"/> records the reads, <see cref="Commit"/>
+/// turns them into conditions, and <see cref="CommitRoute"/> sends the transaction, alone or in a group.</para>
+/// </remarks>
+/// <param name="Store">The store that the function reads.</param>
 /// <param name="Send">
 /// Sends each transaction in place of the store, so that it can add conditions as a fence does. If it is null, the
 /// transaction goes to the store as it is.
@@ -16,25 +22,32 @@ internal readonly record struct CommitLoop(
 {
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long the call may wait for its turn and try again.</summary>
+    /// <summary>How long the call may wait for other writers and retry.</summary>
     public TimeSpan Timeout { get; init; } = DefaultTimeout;
 
-    /// <summary>The fence that <see cref="Send"/> adds, if it is that of a lock.</summary>
+    /// <summary>The fence that <see cref="Send"/> adds, if it is the fence of a lock. Otherwise it is null.</summary>
     public FencedStore? Fence { get; init; }
 
-    /// <summary>The key that the function changes, if the caller knows it. The call then queues before its first run.</summary>
+    /// <summary>
+    /// The key that the function changes, if the caller knows it. The call then queues before its first run.
+    /// </summary>
     public byte[]? Key { get; init; }
 
-    /// <summary>The caller has passed a read barrier that is new enough. A run that writes nothing then needs no check.</summary>
+    /// <summary>
+    /// Whether the caller has just passed a read barrier. A run that writes nothing then needs no check.
+    /// </summary>
     public bool IsFresh { get; init; }
 
     /// <summary>
-    /// For a <see cref="Send"/> that retries, as a job's does: says after which errors the grant of a lease for a time to
-    /// live is retried too, and after which pause. By default such an error ends the call.
+    /// Decides whether to retry a failed grant of the lease for a time to live: it returns the pause before the retry,
+    /// or null to give up. Set it with a <see cref="Send"/> that retries too, as a job's does. By default such an error
+    /// ends the call.
     /// </summary>
     public Func<LoomException, TimeSpan?>? PauseBeforeRegrant { get; init; }
 
-    /// <summary>Returns the revision of the commit.</summary>
+    /// <summary>
+    /// Runs the function until one of its runs is committed, and returns the revision of that commit.
+    /// </summary>
     /// <param name="function">Builds the transaction: an Action, or a Func that returns a Task or a ValueTask.</param>
     /// <param name="ct">Stops the waiting, not a write that was sent.</param>
     public async ValueTask<Revision> RunAsync(Delegate function, CancellationToken ct)
@@ -53,6 +66,7 @@ internal readonly record struct CommitLoop(
         }
     }
 
+    /// <summary>Sends one transaction, through <see cref="Send"/> if that is set.</summary>
     public ValueTask<TransactionResult> SendAsync(Transaction transaction, CancellationToken ct) =>
         Send is null ? new(Store.TransactAsync(transaction, null, ct)) : Send(transaction, ct);
 }

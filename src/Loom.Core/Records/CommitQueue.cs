@@ -4,31 +4,35 @@ using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
-/// <summary>
-/// Sorts the calls of one process into groups by the keys that they change (X4). Side by side, calls on one key would
-/// all read the same revision, and all but one would lose. The queue only saves work: conditions in the store make the
-/// writes safe.
-/// </summary>
+/// <summary>Sorts the calls of one process into groups, by the keys that they change (rule X4).</summary>
 /// <remarks>
-/// Each key belongs to at most one group. A call whose keys are free is sent at once. Any other waits at a group that has
-/// one of its keys, and that group also takes its free keys, so that later calls cannot overtake it for ever. When a
-/// group ends, its waiting calls are sorted again, the oldest first. So calls that share no key do not stay together.
+/// <para>Concurrent calls on one key would all read the same revision, and all but one would lose. So a call whose keys
+/// are free is sent at once, and any other call waits at a group that has one of its keys. The queue only saves work:
+/// the conditions that the store checks are what makes the writes safe.</para>
+/// <list type="bullet">
+/// <item>Each key belongs to at most one group.</item>
+/// <item>The group at which a call waits also takes that call's free keys, so that later calls cannot overtake it for
+/// ever.</item>
+/// <item>When a group ends, its waiting calls are sorted into groups again, the oldest first. So calls that share no
+/// key do not stay together.</item>
+/// </list>
 /// </remarks>
 internal sealed class CommitQueue
 {
-    /// <summary>So many calls may wait at one group.</summary>
+    /// <summary>The maximum number of calls that may wait at one group.</summary>
     public const int MaxCallers = 10_000;
 
     private static readonly ConditionalWeakTable<object, CommitQueue> OfReplicas = [];
 
     private readonly Lock gate = new();
 
-    // A range counts as its first key: two calls that take the first item of a list end their ranges differently.
+    // The group of each key. A range is filed under its first key, because two calls that take the first item of a list
+    // read ranges with different ends, and must still meet here.
     private readonly Dictionary<KeyRange, CommitGroup> holders = [];
 
     private long lastNumber;
 
-    /// <summary>How many keys belong to a group.</summary>
+    /// <summary>The number of keys that belong to a group.</summary>
     public int KeyCount
     {
         get
@@ -40,10 +44,14 @@ internal sealed class CommitQueue
         }
     }
 
-    /// <summary>A server makes a view (<see cref="ILoomStore.As"/>) for each request. All share one queue.</summary>
+    /// <summary>
+    /// Returns the queue of a store. All its views (<see cref="ILoomStore.As"/>) share that queue, because a server
+    /// makes a new view for each request.
+    /// </summary>
     public static CommitQueue Of(ILoomStore store) => OfReplicas.GetValue(store.Shared, static _ => new CommitQueue());
 
-    /// <summary>Takes the keys for a call that sends its transaction itself. Returns null if one of them is not free.</summary>
+    /// <summary>Takes the keys for a call that sends its transaction itself.</summary>
+    /// <returns>The group to release afterwards, or null if one of the keys is not free.</returns>
     public CommitGroup? TryHold(KeyRange[] keys)
     {
         lock (gate)
@@ -62,7 +70,7 @@ internal sealed class CommitQueue
         }
     }
 
-    /// <summary>Lets a call wait for a slot.</summary>
+    /// <summary>Lets a call wait for a slot in a group, and starts that group if necessary.</summary>
     /// <exception cref="LoomException">Overloaded, if too many calls wait already.</exception>
     public void Enqueue(QueuedCall call)
     {
@@ -77,13 +85,19 @@ internal sealed class CommitQueue
                 }
             }
 
-            call.Number = call.Number == 0 ? ++lastNumber : call.Number;
+            if (call.Number == 0)
+            {
+                call.Number = ++lastNumber;
+            }
+
             call.BeginWait();
             Place(call).Start();
         }
     }
 
-    /// <summary>The call has ended. If it was given a slot meanwhile, its group goes on without it.</summary>
+    /// <summary>
+    /// Removes a call that has ended. If it was given a slot meanwhile, its group goes on without it.
+    /// </summary>
     public void Leave(QueuedCall call)
     {
         GroupSlot? slot;
@@ -109,10 +123,9 @@ internal sealed class CommitQueue
         }
     }
 
-    /// <summary>
-    /// Begins a round of a group. Returns its oldest call that can run, and the keys that it needs a turn for. Returns null
-    /// if there is no such call.
-    /// </summary>
+    /// <summary>Starts a round of a group.</summary>
+    /// <returns>The group's oldest call that can run, and the keys for which the group needs a turn. It is null if no
+    /// call can run.</returns>
     public (QueuedCall First, KeyRange[] Keys)? BeginRound(CommitGroup group)
     {
         lock (gate)
@@ -133,7 +146,9 @@ internal sealed class CommitQueue
         }
     }
 
-    /// <summary>Gives a slot to the next waiting call that fits into the group. Returns null if there is none.</summary>
+    /// <summary>
+    /// Gives a slot to the next waiting call that fits into the group. Returns null if there is none.
+    /// </summary>
     public GroupSlot? CallNext(CommitGroup group, EarlierWrites earlier, Predicate<QueuedCall> fits)
     {
         lock (gate)
@@ -157,7 +172,7 @@ internal sealed class CommitQueue
         }
     }
 
-    /// <summary>Ends all calls that wait at a group with an error.</summary>
+    /// <summary>Fails all calls that wait at a group with this error.</summary>
     public void FailWaiting(CommitGroup group, LoomException error)
     {
         lock (gate)
@@ -168,10 +183,9 @@ internal sealed class CommitQueue
 
     /// <summary>Ends a group, frees its keys, and starts the groups that its waiting calls form.</summary>
     /// <param name="group">The group.</param>
-    /// <param name="contended">
-    /// Keys for which other processes wait too. They stay together for a moment, in a group without calls. So the next
-    /// calls on them take one turn together, and none sends a transaction out of turn.
-    /// </param>
+    /// <param name="contended">Keys for which other processes wait too. An empty group keeps them together for a
+    /// second. So the next calls on these keys take one turn together, and none sends a transaction out of
+    /// turn.</param>
     public void Release(CommitGroup group, KeyRange[]? contended = null)
     {
         lock (gate)
@@ -200,15 +214,24 @@ internal sealed class CommitQueue
         calls.Sort(static (one, other) => one.Number.CompareTo(other.Number));
     }
 
-    /// <summary>Lets a call wait at a group, and returns that. Groups that have not started yet become one if the call needs several.</summary>
+    /// <summary>
+    /// Adds a call to the waiting list of a group, and returns that group. If the call's keys belong to several groups
+    /// that have not started yet, those groups are merged.
+    /// </summary>
     private CommitGroup Place(QueuedCall call)
     {
         CommitGroup? target = null;
         foreach (KeyRange key in call.Keys)
         {
-            if (holders.GetValueOrDefault(NameOf(key)) is { } holder && target is not { HasStarted: true })
+            if (holders.GetValueOrDefault(NameOf(key)) is not { } holder)
             {
-                target = target is null || holder.HasStarted ? holder : target;
+                continue;
+            }
+
+            // The first group that has started wins. If none has, the first group does.
+            if (target is null || (holder.HasStarted && !target.HasStarted))
+            {
+                target = holder;
             }
         }
 
@@ -240,9 +263,11 @@ internal sealed class CommitQueue
         from.Waiting.Clear();
     }
 
+    /// <summary>Returns whether a call still waits, and none of its keys belongs to another group.</summary>
     private bool CanRun(QueuedCall call, CommitGroup group) =>
         call.IsWaiting && Array.TrueForAll(call.Keys, key => holders.GetValueOrDefault(NameOf(key), group) == group);
 
+    /// <summary>Assigns to a group those of the keys that are free.</summary>
     private void Claim(CommitGroup group, KeyRange[] keys)
     {
         foreach (KeyRange key in keys)

@@ -3,25 +3,35 @@ using Loom.Store.Transactions;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// How the transactions of one call get to the store. While no other call of the process has its keys, the call sends
-/// them itself. Otherwise it waits in the <see cref="CommitQueue"/> for a slot in a group (X4).
+/// Decides how the transactions of one call get to the store. While no other call of the process has its keys, the call
+/// sends them itself. Otherwise it waits in the <see cref="CommitQueue"/> for a slot in a group (rule X4).
 /// </summary>
 internal sealed class CommitRoute(QueuedCall call) : IDisposable
 {
-    /// <summary>From so many losses on, a call waits for all that it reads. Short transactions have won before.</summary>
+    /// <summary>
+    /// After this many conflicts, a call queues for all keys that it reads, and not only for those that it also writes.
+    /// Short transactions have won before that.
+    /// </summary>
     private const int LossesBeforeAllReads = 3;
 
     private readonly CommitQueue queue = CommitQueue.Of(call.Loop.Store);
 
-    // At most one of these three is set.
+    // The state of the call: it holds its keys and sends alone, it has a slot in a group, or it waits for a slot. At
+    // most one of these three is set.
     private CommitGroup? held;
     private GroupSlot? slot;
     private bool isQueued;
 
-    /// <summary>In a group that may have several calls, what those before this one have written. Otherwise it is null.</summary>
+    /// <summary>
+    /// What the earlier calls of this call's group have written. It is null if the call has no slot, or always commits
+    /// alone.
+    /// </summary>
     public EarlierWrites? Earlier => call.Sender is null ? null : slot?.Earlier;
 
-    /// <summary>Returns when the function may run.</summary>
+    /// <summary>
+    /// Waits until the function may run. A call whose key is known in advance takes that key, or queues for it, before
+    /// its first run.
+    /// </summary>
     public async ValueTask AwaitRunAsync()
     {
         if (call.Loop.Key is { } key && call.Keys.Length == 0)
@@ -38,13 +48,18 @@ internal sealed class CommitRoute(QueuedCall call) : IDisposable
     }
 
     /// <summary>
-    /// Only a run tells on which keys a call meets others. Returns false if the call must wait for them, and then run
-    /// again, because what it has read will be stale.
+    /// Takes the keys of a finished run, or queues for them. Only a run shows on which keys a call meets other calls.
     /// </summary>
+    /// <returns>False if the call must wait for the keys. Its function must then run again, because what it has read
+    /// will be stale.</returns>
     public bool TryAdmit(Commit commit)
     {
         KeyRange[] keys = commit.ContendedKeys(includesAllReads: call.Losses >= LossesBeforeAllReads);
-        call.Keys = keys.Length > 0 ? keys : call.Keys;
+        if (keys.Length > 0)
+        {
+            call.Keys = keys;
+        }
+
         if (held is null && slot is null && keys.Length > 0)
         {
             HoldOrQueue();
@@ -53,7 +68,10 @@ internal sealed class CommitRoute(QueuedCall call) : IDisposable
         return !isQueued;
     }
 
-    /// <summary>The function cannot follow other calls of its group. It is the first of a later one.</summary>
+    /// <summary>
+    /// Queues the call again as the first of a later group, because its function cannot run behind the other calls of
+    /// this one.
+    /// </summary>
     public void Postpone()
     {
         call.MustBeFirst = true;
@@ -61,9 +79,11 @@ internal sealed class CommitRoute(QueuedCall call) : IDisposable
         Release();
     }
 
+    /// <summary>Tells the group that no server responds, so that it fails its waiting calls too.</summary>
     public void NoteOutage(LoomException outage) => slot?.Outage = outage;
 
-    /// <summary>Returns the revision of the commit, or null if the transaction was not applied.</summary>
+    /// <summary>Sends the transaction, alone or with its group.</summary>
+    /// <returns>The revision of the commit, or null if the transaction was not applied.</returns>
     public async ValueTask<Revision?> SendAsync(Transaction transaction, long revisionRead)
     {
         if (slot is not { } own)
@@ -83,7 +103,7 @@ internal sealed class CommitRoute(QueuedCall call) : IDisposable
         return result?.Revision;
     }
 
-    /// <summary>Lets other calls have the keys or the slot.</summary>
+    /// <summary>Gives up the keys or the slot that this call has, so that other calls can go on.</summary>
     public void Release()
     {
         GroupSlot? skipped = slot;

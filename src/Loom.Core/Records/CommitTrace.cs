@@ -4,10 +4,16 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>The span <c>loom.commit</c>: how often a transaction's function ran, and which maps it read or wrote.</summary>
+/// <summary>
+/// Records the tracing span <c>loom.commit</c>: how often a transaction's function ran, and which maps it read or
+/// wrote.
+/// </summary>
 internal sealed class CommitTrace : IDisposable
 {
-    /// <summary>A call may run hundreds of times before it gives up. The tag has the full number.</summary>
+    /// <summary>
+    /// The maximum number of conflict events in a span. A call may run hundreds of times before it gives up, and the
+    /// tag <c>loom.runs</c> has the full number.
+    /// </summary>
     private const int MaxEvents = 16;
 
     private readonly Activity? activity = StoreTelemetry.Activities.StartActivity("loom.commit");
@@ -21,7 +27,7 @@ internal sealed class CommitTrace : IDisposable
 
     public void Built(Commit commit) => activity?.SetTag("loom.map", MapsOf(commit.ToTransaction(null)));
 
-    /// <summary>Another writer has changed what the run had read.</summary>
+    /// <summary>Adds the event that another writer has changed what the run had read.</summary>
     public void Conflict()
     {
         if (activity is not null && runs <= MaxEvents)

@@ -7,15 +7,22 @@ using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
-/// <summary>
-/// Refuses the types for which a JsonSerializerContext reads a stored record wrongly. The test of a value cannot find
-/// these, because that record was written by another version or another process. The context's code sets each
-/// <c>init</c> property, also one that the JSON lacks, so an older record would get 0 or null in place of the
-/// property's default (findings/json-context-init-default.sh). And it skips a private setter, so a stored 100 would be
-/// read as 0, which an update would then write back.
-/// </summary>
+/// <summary>Refuses the types whose stored records a <c>JsonSerializerContext</c> would read wrongly.</summary>
+/// <remarks>
+/// <para>The round-trip test of a value cannot find these faults, because the record in question was written by another
+/// version or another process. There are two:</para>
+/// <list type="bullet">
+/// <item>The context's code sets each <c>init</c> property, also one that the JSON lacks. So an older record would get
+/// 0 or null in place of the property's default (findings/json-context-init-default.sh).</item>
+/// <item>The context skips a private setter. So a stored 100 would be read as 0, which an update would then write
+/// back.</item>
+/// </list>
+/// </remarks>
 internal static class ContextLimits
 {
+    /// <summary>
+    /// Checks a type and all types in it. The set <paramref name="seen"/> holds those that were checked already.
+    /// </summary>
     /// <exception cref="NotSupportedException">The type, or one in it, has such a property.</exception>
     public static void Require(JsonTypeInfo type, HashSet<Type> seen)
     {
@@ -70,7 +77,10 @@ internal static class ContextLimits
             && field.Name == JsonFaults.NameOf(member)
         );
 
-    /// <summary>Only a new object shows a default. If none can be made, the property may have one.</summary>
+    /// <summary>
+    /// Returns whether a member is an <c>init</c> property with a default value. Only a new object shows the default,
+    /// so if no object can be created, the property is assumed to have one.
+    /// </summary>
     [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "The getter boxes this struct, so it exists.")]
     private static bool LosesDefault(JsonPropertyInfo member, JsonTypeInfo owner)
     {
@@ -100,7 +110,10 @@ internal static class ContextLimits
         }
     }
 
-    /// <summary>Not 0 or null where that is easy, because a default may be computed from a parameter.</summary>
+    /// <summary>
+    /// Returns a sample argument for a constructor parameter. Where that is easy, it is not 0 or null, because a
+    /// default may be computed from the parameter.
+    /// </summary>
     private static object? SampleOf(ParameterInfo parameter) =>
         parameter.ParameterType is { IsEnum: false } type
         && Type.GetTypeCode(type) is (>= TypeCode.Boolean and <= TypeCode.Decimal) or TypeCode.String

@@ -3,17 +3,22 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Finds records that share a value of a unique index. The store refuses a write that would make them, but records may be
-/// older than the index, or come from a writer without it.
+/// Finds records that share a value of a unique index. The store refuses a write that would create such a duplicate,
+/// but records may be older than the index, or come from a writer that lacks it.
 /// </summary>
 internal static class Duplicates
 {
-    /// <summary>Beyond so many records, the index is hardly meant to be unique.</summary>
+    /// <summary>
+    /// The search stops at this many duplicate records. With more, the index is hardly meant to be unique.
+    /// </summary>
     public const int MaxRecords = 100_000;
 
     private const int FirstStep = 1024;
 
-    /// <summary>For each such value, the ids of its records. The entries of one value follow each other.</summary>
+    /// <summary>
+    /// Returns the ids of the records that share a value, as one array for each such value. One pass over the index is
+    /// enough, because the entries of a value are adjacent.
+    /// </summary>
     public static async Task<List<string[]>> FindAsync(
         ILoomStore store,
         MapKeys keys,

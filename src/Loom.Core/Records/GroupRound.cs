@@ -4,15 +4,27 @@ using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
-/// <summary>One attempt of a <see cref="CommitGroup"/>: it collects transactions, sends them, and tells each call its outcome.</summary>
+/// <summary>
+/// One attempt of a <see cref="CommitGroup"/>: it collects the transactions of the waiting calls, sends them as one log
+/// entry, and tells each call its outcome (rule X4).
+/// </summary>
+/// <remarks>
+/// <para>Each function sees the values that the earlier ones have written, although those are not committed yet. That
+/// is safe because the store applies the transactions in order, and stops at the first one that does not succeed. The
+/// calls from that one on go back into the queue, and run again.</para>
+/// <para>All calls of a round have the same user and the same fence. No call gets a refusal that another call may have
+/// caused.</para>
+/// </remarks>
 internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn turn)
 {
-    /// <summary>No further call joins after this. It is well below the default limit of a request.</summary>
+    /// <summary>
+    /// No further call joins a round that has this many bytes. That is well below the default limit of a request.
+    /// </summary>
     private const int MaxBytes = 512 << 10;
 
     /// <summary>
-    /// How long the finished calls wait for further ones, and how long for one function. So a slow function holds up only
-    /// the calls behind it.
+    /// How long the finished calls wait for further calls, and also how long they wait for one function. So a slow
+    /// function holds up only the calls behind it.
     /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(250);
 
@@ -23,7 +35,7 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
     private long firstFilled;
     private int maxSize = TransactionGroup.MaxTransactions;
 
-    /// <summary>The calls that have handed a transaction in.</summary>
+    /// <summary>The calls that have submitted a transaction, in the order of the round.</summary>
     public List<QueuedCall> Calls { get; } = [];
 
     private bool HasRoom =>
@@ -41,7 +53,7 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
                 await ((Task)slot.Filled).WaitAsync(MaxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (!slot.Filled.IsCompleted)
                 {
-                    // Its function still reads the earlier writes, so no more may be added to them.
+                    // The slow function is still reading the earlier writes, so no more may be added to them.
                     slot.Skip();
                     maxSize = slots.Count;
                 }
@@ -58,7 +70,8 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
         }
     }
 
-    /// <summary>Sends what was collected. Returns whether another writer came first, so that nothing was applied.</summary>
+    /// <summary>Sends the collected transactions, and tells each call its outcome.</summary>
+    /// <returns>Whether another writer came first, so that nothing was applied.</returns>
     public async Task<bool> CommitAsync()
     {
         if (slots.Count == 0)
@@ -114,7 +127,10 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
         maxSize = Math.Min(maxSize, slot.Call.Sender is null ? 1 : slot.Call.MaxGroup);
     }
 
-    /// <summary>Sends in the context of the first call. The token of one call must not leave the others in doubt.</summary>
+    /// <summary>
+    /// Sends the transactions in the execution context of the first call. A call's token is used only if the call is
+    /// alone, because its cancellation would leave the outcome of the others unknown.
+    /// </summary>
     private Task<TransactionResult> SendAsync()
     {
         Transaction whole = TransactionGroup.Of(transactions) with { Turn = turn.Use };
@@ -134,8 +150,9 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
     }
 
     /// <summary>
-    /// A refusal of several transactions may be the fault of just one, so no call gets it. The first one is tried alone,
-    /// and the others in groups of half the size, until each refusal is that of a single call.
+    /// Handles an error of the whole request. A refusal of several transactions may be the fault of just one, so no
+    /// call gets it. The first call is retried alone, and the others in groups of half the size, until each refusal is
+    /// that of a single call. Any other error goes to all calls.
     /// </summary>
     private void Fail(Exception error)
     {
@@ -152,7 +169,10 @@ internal sealed class GroupRound(CommitQueue queue, CommitGroup group, GroupTurn
         RepeatFrom(0);
     }
 
-    /// <summary>The calls are back in the queue before they hear of it, so that they keep their places.</summary>
+    /// <summary>
+    /// Makes the calls from <paramref name="position"/> on run again. They are back in the queue before they are told,
+    /// so that they keep their places.
+    /// </summary>
     private void RepeatFrom(int position)
     {
         queue.PutBack(group, Calls.Skip(position));

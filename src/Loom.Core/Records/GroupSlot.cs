@@ -4,8 +4,8 @@ using Loom.Store.Transactions;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// The position of one call in a <see cref="CommitGroup"/>. The call runs its function, hands the transaction in here, and
-/// gets the outcome. So the function runs in its own caller's context, and its errors need no forwarding.
+/// The position of one call in a <see cref="CommitGroup"/>. The call runs its function, submits the transaction here,
+/// and gets the outcome. So the function runs in its own caller's context, and its errors need no forwarding.
 /// </summary>
 internal sealed class GroupSlot(QueuedCall call, EarlierWrites earlier)
 {
@@ -17,27 +17,35 @@ internal sealed class GroupSlot(QueuedCall call, EarlierWrites earlier)
     /// <summary>What the calls before this one have written.</summary>
     public EarlierWrites Earlier => earlier;
 
-    /// <summary>Ends with the call's transaction, or with null if the group goes on without it.</summary>
+    /// <summary>Completes with the call's transaction, or with null if the group goes on without the call.</summary>
     public Task<Filling?> Filled => filled.Task;
 
-    /// <summary>Why the call could not read, if no server has responded. The next one would wait as long, and fail too.</summary>
+    /// <summary>
+    /// The error of a read of this call to which no server has responded, or null. The next call would wait as long,
+    /// and fail too.
+    /// </summary>
     public LoomException? Outage { get; set; }
 
-    /// <summary>Hands the transaction in. Returns false if the function took so long that the group has gone on without it.</summary>
+    /// <summary>Submits the call's transaction to the group.</summary>
+    /// <returns>False if the function took so long that the group has gone on without it.</returns>
     public bool TryFill(Transaction transaction, long revisionRead)
     {
-        // A call that is cancelled returns before its group is sent. Its caller may then reuse the bytes that it has put.
+        // A call that is cancelled returns before its group is sent. Its caller may then reuse the bytes that it has
+        // put.
         Transaction own = call.Token.CanBeCanceled ? WithCopiedBytes(transaction) : transaction;
         return filled.TrySetResult(new Filling(own, revisionRead, ExecutionContext.Capture()));
     }
 
-    /// <summary>Lets the group go on without this call, unless it has handed its transaction in.</summary>
+    /// <summary>
+    /// Lets the group go on without this call, unless the call has already submitted its transaction.
+    /// </summary>
     public void Skip() => filled.TrySetResult(null);
 
-    /// <summary>Returns the result, or null if the transaction was not applied. The call then waits in the queue again.</summary>
+    /// <summary>Waits for the outcome of the submitted transaction.</summary>
+    /// <returns>The result, or null if the transaction was not applied. The call is then in the queue again.</returns>
     public async ValueTask<TransactionResult?> AwaitOutcomeAsync()
     {
-        // A call that always goes alone has its token passed to its own way of sending, which decides when it ends.
+        // If a call always commits alone, its token goes to its own send function, which decides when the call ends.
         CancellationToken token = call.Sender is null ? default : call.Token;
         await ((Task)ended.Task).WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!ended.Task.IsCompleted)
@@ -54,6 +62,7 @@ internal sealed class GroupSlot(QueuedCall call, EarlierWrites earlier)
         return ending.Result;
     }
 
+    /// <summary>Tells the call its outcome: a result, an error, or neither if it must run again.</summary>
     public void End(TransactionResult? result, Exception? error = null) => ended.SetResult(new Ending(result, error));
 
     private static Transaction WithCopiedBytes(Transaction transaction) =>
@@ -74,11 +83,13 @@ internal sealed class GroupSlot(QueuedCall call, EarlierWrites earlier)
             _ => write,
         };
 
+    /// <summary>What a call submits to its group.</summary>
     /// <param name="Transaction">What the function has built.</param>
     /// <param name="RevisionRead">The revision of its reads, or 0 if it has read nothing from the store.</param>
     /// <param name="Context">The caller's trace and other ambient values.</param>
     public sealed record Filling(Transaction Transaction, long RevisionRead, ExecutionContext? Context);
 
-    // An error is no fault of the task, because a caller that was cancelled would never observe it.
+    // An error is a result here, and does not fault the task, because a cancelled caller would never observe that
+    // exception.
     private readonly record struct Ending(TransactionResult? Result, Exception? Error);
 }

@@ -4,28 +4,45 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// The place of one <see cref="CommitGroup"/> in the queue in which processes wait to change the same keys (X5). The queue
-/// only saves failed attempts. So a request that fails is no error: the group then goes on without its turn.
+/// Holds the place of one <see cref="CommitGroup"/> in the cluster's queue of turns, in which processes wait to change
+/// the same keys (rule X5).
 /// </summary>
+/// <remarks>
+/// <para>A process near the leader always has the newer value, so it would win every conflict against a far process.
+/// Therefore processes take turns, in the order in which their requests enter the log. A place expires unless it is
+/// renewed, so a dead process holds the others up for a second at most.</para>
+/// <para>The queue only saves failed attempts. So a request that fails is no error: the group then goes on without its
+/// turn.</para>
+/// </remarks>
 internal sealed class GroupTurn : IDisposable
 {
+    /// <summary>
+    /// How long a place is renewed after its turn has come. It then expires within the maximum length of a turn.
+    /// </summary>
     private static readonly TimeSpan RenewsFor = TimeSpan.FromMilliseconds(
         TurnRequest.MaxTurnMilliseconds - TurnRequest.LifetimeMilliseconds
     );
 
-    // The renewals of a place go on while it is this one.
+    // The current place, or null. The renewals of a place stop when it is no longer stored here.
     private volatile Place? place;
 
-    /// <summary>Whether it has a place, which it must use or leave.</summary>
+    /// <summary>Whether the group has a place in the queue, which it must use or leave.</summary>
     public bool IsQueued => place is not null;
 
-    /// <summary>What a transaction carries so that its success ends the turn. It is null without a place.</summary>
+    /// <summary>
+    /// The request to attach to a transaction, so that its success ends the turn. It is null if the group has no place.
+    /// </summary>
     public TurnRequest? Use => place is { } own ? new TurnRequest(own.Ticket, TurnStep.Use, []) : null;
 
-    /// <summary>Returns when no other process is ahead of this one on these keys. A place that it has already is kept.</summary>
-    /// <param name="store">Takes the requests. The rights of its user say for which keys it can hold other writers back.</param>
+    /// <summary>
+    /// Waits until no other process is ahead of this one on these keys. If the group has a place already, it keeps that
+    /// place.
+    /// </summary>
+    /// <param name="store">The store to which the requests go. The rights of its user decide for which keys the place
+    /// can hold other writers back.</param>
     /// <param name="keys">What the group will read and write.</param>
-    /// <param name="insists">Takes a place even if no other process waits, so that plain writes are held back too.</param>
+    /// <param name="insists">Whether to take a place even if no other process waits, so that plain writes are held back
+    /// too.</param>
     /// <param name="isWanted">Says whether a caller still waits for the turn.</param>
     public async Task TakeAsync(ILoomStore store, KeyRange[] keys, bool insists, Func<bool> isWanted)
     {
@@ -38,6 +55,7 @@ internal sealed class GroupTurn : IDisposable
         own.Keys = keys;
         TurnStep step = insists || IsQueued ? TurnStep.Join : TurnStep.JoinIfContended;
         TransactionResult? result = await own.SendAsync(step).ConfigureAwait(false);
+        // A sum of 0 means that no other process waits for these keys, so no place was taken.
         if (result is { Sum: 0 })
         {
             return;
@@ -56,7 +74,7 @@ internal sealed class GroupTurn : IDisposable
         }
     }
 
-    /// <summary>A transaction with <see cref="Use"/> has succeeded, so the place is gone.</summary>
+    /// <summary>Notes that a transaction with <see cref="Use"/> has succeeded, which has ended the turn.</summary>
     public void NoteUsed() => place = null;
 
     /// <summary>Leaves the queue, so that the next process need not wait until the place expires.</summary>
@@ -86,12 +104,12 @@ internal sealed class GroupTurn : IDisposable
 
         public KeyRange[] Keys { get; set; } = [];
 
-        /// <summary>When its turn came.</summary>
+        /// <summary>The <see cref="Stopwatch"/> timestamp at which the turn came.</summary>
         public long Began { get; set; }
 
         public bool IsOver => Stopwatch.GetElapsedTime(Began) > RenewsFor;
 
-        /// <summary>Returns null if the request has failed.</summary>
+        /// <summary>Sends one request for this place. It returns null if the request has failed.</summary>
         public async Task<TransactionResult?> SendAsync(TurnStep step)
         {
             TurnRequest request = new(ticket, step, step == TurnStep.Leave ? [] : Keys);

@@ -3,14 +3,20 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Ids that this store has reserved and not given out yet. The key holds the largest id that any store has reserved.
+/// Serves <c>NextIdAsync</c> from memory. One increment of a key reserves a block of ids, which this process then hands
+/// out one by one. The key holds the largest id that any process has reserved.
 /// </summary>
-/// <remarks>Each user has its own: a user must not get ids that another user's rights have reserved.</remarks>
+/// <remarks>
+/// Each user has separate blocks, because a user must not get ids that were reserved with another user's rights.
+/// </remarks>
 internal sealed class IdBlocks
 {
     public const int DefaultSize = 100;
 
-    /// <summary>Beyond this all blocks are dropped. That leaves gaps, and never repeats an id.</summary>
+    /// <summary>
+    /// The maximum number of keys with a block. Beyond it all blocks are dropped, which leaves gaps but never repeats
+    /// an id.
+    /// </summary>
     private const int MaxKeys = 10_000;
 
     private static readonly PerUser<IdBlocks> OfUsers = new(static () => new IdBlocks());
@@ -20,9 +26,9 @@ internal sealed class IdBlocks
     private readonly KeyedLock reservations = new();
 
     public static Task<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct) =>
-        OfUsers.Of(store).GiveAsync(store, key, size, ct);
+        OfUsers.Of(store).TakeOrReserveAsync(store, key, size, ct);
 
-    private async Task<long> GiveAsync(ILoomStore store, string key, int size, CancellationToken ct)
+    private async Task<long> TakeOrReserveAsync(ILoomStore store, string key, int size, CancellationToken ct)
     {
         ArgumentNullException.ThrowIfNull(key);
         ArgumentOutOfRangeException.ThrowIfLessThan(size, 1);
@@ -44,7 +50,8 @@ internal sealed class IdBlocks
 
     private async Task<long> ReserveAsync(ILoomStore store, string key, int size, CancellationToken ct)
     {
-        // The function of a transaction may ask for an id. A run that does not count leaves a gap, and no harm.
+        // A transaction's function may ask for an id, so this write leaves the transaction. A run that is discarded
+        // then leaves a gap, which does no harm.
         TransactionReads.Enter(null);
         StoreHistory history = store.History;
         long last = await PlainRecords.IncrementAsync(Writer.Of(store), key, size, ct).ConfigureAwait(false);
@@ -62,6 +69,9 @@ internal sealed class IdBlocks
         return first;
     }
 
+    /// <summary>
+    /// Returns the next id of the key's block, or null if there is no block, or it is used up or no longer valid.
+    /// </summary>
     private long? Take(string key)
     {
         lock (gate)
@@ -76,6 +86,9 @@ internal sealed class IdBlocks
         }
     }
 
-    /// <summary>A restore may undo the reservation. Another store then reserves the same ids.</summary>
+    /// <summary>
+    /// A block of reserved ids, with the id that was returned last and the last id of the block. It is valid only in
+    /// its history, because a restore may undo the reservation, and another process may then reserve the same ids.
+    /// </summary>
     private readonly record struct Block(long Given, long Last, StoreHistory History);
 }

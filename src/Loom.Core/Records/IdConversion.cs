@@ -2,15 +2,20 @@ using System.Collections.Concurrent;
 
 namespace Loom.Store.Records;
 
-/// <summary>The way from an id of the user's own type to the value under which it is stored, and back.</summary>
+/// <summary>Converts an id of the application's own type to the value under which it is stored, and back.</summary>
 internal sealed record IdConversion(Type ValueType, Func<object, object?> ToValue, Func<object, object> FromValue)
 {
     // A type keeps its first conversion. Otherwise two maps of one process could store one id under two keys.
     private static readonly ConcurrentDictionary<Type, IdConversion> Known = new();
 
-    /// <summary>The functions that the user has registered. Null if Loom has recognized the type itself.</summary>
+    /// <summary>
+    /// The functions that the application has registered, or null if Loom has recognized the type itself.
+    /// </summary>
     public (Delegate ToValue, Delegate FromValue)? Registration { get; init; }
 
+    /// <summary>
+    /// Returns the conversion of a type: the registered one, or else one that is found by reflection.
+    /// </summary>
     /// <exception cref="NotSupportedException">The type is neither registered nor recognized.</exception>
     public static IdConversion Of(Type type) => Known.GetOrAdd(type, IdShapes.Recognize);
 

@@ -5,8 +5,9 @@ using System.Runtime.CompilerServices;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Recognizes the usual types of ids by reflection, and refuses early what is known not to work. A native program may
-/// show only some members of a type, so safety does not rest on this: <see cref="KeyPartFormat"/> checks each id.
+/// Recognizes the usual types of ids by reflection, and refuses early those that are known not to work. A native
+/// program may show only some members of a type, so safety does not depend on this class: <see cref="KeyPartFormat"/>
+/// checks each id.
 /// </summary>
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = MayBeTrimmed)]
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = MayBeTrimmed)]
@@ -14,6 +15,7 @@ internal static class IdShapes
 {
     private const string MayBeTrimmed = "A type whose members were trimmed is refused, with the advice to register it.";
 
+    /// <summary>Returns the conversion for a <c>Ulid</c>, or for a type that wraps one value.</summary>
     /// <exception cref="NotSupportedException">The message says why the type is no id.</exception>
     public static IdConversion Recognize(Type type)
     {
@@ -26,7 +28,10 @@ internal static class IdShapes
         return OfUlid(type) ?? OfWrapper(type);
     }
 
-    /// <summary>Several packages have this type. The ULID specification gives its text the order of the ids.</summary>
+    /// <summary>
+    /// Returns the conversion of a type named <c>Ulid</c> to its text, or null for any other type. Several packages
+    /// have such a type, and the ULID specification makes its text sort like the ids.
+    /// </summary>
     private static IdConversion? OfUlid(Type type)
     {
         if (type.Name != "Ulid" || type.GetMethod("Parse", [typeof(string)]) is not { IsStatic: true } parse)
@@ -86,12 +91,18 @@ internal static class IdShapes
         return type is null ? 0 : type.GetFields(declared).Length + CountFields(type.BaseType);
     }
 
-    /// <summary>A native program does not show whether a method is overridden.</summary>
+    /// <summary>
+    /// Returns whether a type is known not to override <c>Equals</c>. In a native program the result is false, because
+    /// reflection there does not show whether a method is overridden.
+    /// </summary>
     private static bool HasReferenceEquality(Type type) =>
         RuntimeFeature.IsDynamicCodeSupported
         && type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType == typeof(object);
 
-    /// <summary>The sample is an address, because such ids often are one, and their constructors check that.</summary>
+    /// <summary>
+    /// Returns whether an id that wraps a string ignores case in <c>Equals</c>, but keeps it in its value. The test
+    /// uses an email address, because such ids often are one, and their constructors check that.
+    /// </summary>
     private static bool IgnoresCase(IdConversion conversion)
     {
         if (conversion.ValueType != typeof(string))

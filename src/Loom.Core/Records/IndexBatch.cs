@@ -2,7 +2,10 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>Some records of a map that follow each other, with what the store has for them in one index, all at one revision.</summary>
+/// <summary>
+/// Holds up to 256 consecutive records of a map, with what the store has for them in one index, all read at one
+/// revision. It is used to compare an index with its records.
+/// </summary>
 internal sealed class IndexBatch
 {
     private const int MaxRecords = 256;
@@ -47,14 +50,17 @@ internal sealed class IndexBatch
         return batch;
     }
 
+    /// <summary>Returns whether both have the same set of values. Null counts as the empty set.</summary>
     public static bool AreSame(IndexValues one, IndexValues? other) =>
         one.Values.Select(KeyText.Of).ToHashSet().SetEquals(other?.Values.Select(KeyText.Of) ?? []);
 
+    /// <summary>Returns whether a record was written without this index, and still waits for its entries.</summary>
     public bool IsPending(KeyValue record) => pending.Contains(IdOf(record));
 
     /// <summary>
-    /// Whether the selector gives other values than the record has entries for. A record that this process cannot read was
-    /// indexed by one that can, and so counts as right.
+    /// Returns whether the selector returns other values for a record than its stored entries have. A pending record
+    /// never differs. Neither does a record that this process cannot read, because a process that can read it has
+    /// indexed it.
     /// </summary>
     public bool Differs(KeyValue record) =>
         !IsPending(record)
@@ -63,7 +69,10 @@ internal sealed class IndexBatch
 
     private string IdOf(KeyValue record) => KeyText.Of(keys.IdOf(record.Key));
 
-    /// <summary>Lists and marks are in the order of their records, so one range has those of the batch.</summary>
+    /// <summary>
+    /// Reads the entry lists and the pending marks of the batch's records. Both are sorted like their records, so one
+    /// range read of each is enough.
+    /// </summary>
     private async ValueTask ReadEntriesAsync(ILoomStore store, Revision at, CancellationToken ct)
     {
         ReadOnlyMemory<byte> first = keys.IdOf(Records[0].Key);

@@ -5,24 +5,39 @@ using static Loom.LowLevel.Conditions;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Gives stored records their entries in one index, while others go on writing (X7). Each record is indexed under the
-/// condition that it is still the one that was read. If it is not, the write that has changed it has either brought the
-/// entries itself, or left a pending mark. So any number of builders may run at once.
+/// Builds one index for the stored records of a map, while other processes go on writing them (rule X7).
 /// </summary>
+/// <remarks>
+/// <para>The index is defined before its build, so each later write either brings its own entries or leaves a pending
+/// mark. The builder only has to index the records that were there before, and the pending ones.</para>
+/// <list type="bullet">
+/// <item>Each record is indexed under the condition that it is still the one that was read. If it is not, the write
+/// that changed it has taken care of the index. So any number of builders may run at once.</item>
+/// <item>The index is marked as built only when every record has its entries or a pending mark.</item>
+/// <item>A build stops if the index was dropped meanwhile, even if it has been defined again.</item>
+/// </list>
+/// </remarks>
 internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout index)
 {
-    /// <summary>Leaves room for the rest of a request, whose limit is 1.5 MiB by default.</summary>
+    /// <summary>
+    /// The size at which a request is sent. It leaves room for the rest of the request, whose limit is 1.5 MiB by
+    /// default.
+    /// </summary>
     private const int MaxRequestBytes = 512 << 10;
+
     private const int PendingStep = 100;
 
-    /// <summary>Why a record has stayed pending in the last <see cref="IndexPendingAsync"/>, or null if none is at fault.</summary>
+    /// <summary>
+    /// The error that has kept a record pending in the last <see cref="IndexPendingAsync"/>, or null if no record is at
+    /// fault.
+    /// </summary>
     public LoomException? PendingFault { get; private set; }
 
     private MapKeys Keys => map.Keys;
 
     /// <summary>
-    /// Makes the index agree with all records. One that is built already is only compared with them, and serves on until a
-    /// difference is found. The index must be defined.
+    /// Makes the index agree with all records. The index must be defined. If it is built already, it is only compared
+    /// with the records, and goes on serving queries until a difference is found.
     /// </summary>
     /// <returns>How many records were indexed.</returns>
     public async Task<long> BuildAsync(CancellationToken ct)
@@ -34,7 +49,8 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
         {
             IndexBatch batch = await IndexBatch.ReadAsync(store, Keys, index, range, ct).ConfigureAwait(false);
 
-            // The lists may still name the entries of an earlier index with this id, so a first build trusts none.
+            // The entry lists of the records may still name the entries of an earlier index with this id, so a first
+            // build trusts none of them.
             KeyValue[] wrong = [.. batch.Records.Where(record => !stored.IsBuilt || batch.Differs(record))];
             if (wrong.Length > 0 && stored.IsBuilt && indexed == 0)
             {
@@ -55,8 +71,11 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
         return indexed;
     }
 
-    /// <summary>Indexes the records that are pending. One that this process cannot read keeps its mark.</summary>
-    /// <returns>How many it has indexed.</returns>
+    /// <summary>
+    /// Indexes the pending records, which were written without this index. A record that this process cannot read stays
+    /// pending.
+    /// </summary>
+    /// <returns>How many records were indexed.</returns>
     public async Task<long> IndexPendingAsync(CancellationToken ct)
     {
         long indexed = 0;
@@ -75,7 +94,7 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
     }
 
     /// <summary>Indexes the records with these keys, as far as they exist and this process can read them.</summary>
-    /// <returns>How many it has indexed.</returns>
+    /// <returns>How many records were indexed.</returns>
     public async Task<long> IndexAsync(IEnumerable<byte[]> records, CancellationToken ct)
     {
         KeyValue?[] found = await new Reader(store).GetManyAsync(records, default, ct).ConfigureAwait(false);
@@ -94,7 +113,9 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
         return readable.Count;
     }
 
-    /// <summary>Finds the records that share a value of a unique index, and notes the result for <c>loom doctor</c>.</summary>
+    /// <summary>
+    /// Finds the records that share a value of a unique index, and notes the result for <c>loom doctor</c>.
+    /// </summary>
     /// <returns>The error that lists them, or null if there are none.</returns>
     public async Task<UniqueViolationException?> FindDuplicatesAsync(CancellationToken ct)
     {
@@ -104,7 +125,10 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
         return error;
     }
 
-    /// <summary>Keeps a text beside the definition, or deletes it. It writes only if that changes something.</summary>
+    /// <summary>
+    /// Stores a text in one of the state keys beside the index's definition, or deletes that key if
+    /// <paramref name="text"/> is null. It writes only if that changes something.
+    /// </summary>
     public async Task NoteAsync(string state, string? text, CancellationToken ct)
     {
         KeyValue? old = await store
@@ -126,7 +150,10 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
 
     private DeleteOperation Delete(string state) => new(KeyRange.Single(Keys.State(index.Id, state)));
 
-    /// <summary>A drop deletes the entries that this run has written, even if the index is then defined again.</summary>
+    /// <summary>
+    /// Returns the condition that the index has not been dropped since <paramref name="stored"/> was read. A drop
+    /// deletes the entries that this build has written, even if the index is then defined again.
+    /// </summary>
     private Compare IsSame(StoredIndex stored) => CreateRevision(Keys.Definition(index.Id)) == stored.Created;
 
     private async Task SetAsync(StoredIndex stored, Operation[] writes, CancellationToken ct)
@@ -143,7 +170,10 @@ internal sealed class IndexBuilder(ILoomStore store, MapIndexes map, IndexLayout
     private Task ReindexAsync(StoredIndex stored, KeyValue[] records, CancellationToken ct) =>
         SendAsync([IsSame(stored)], [.. records.Select(record => (record, StableValuesOf(record)))], ct);
 
-    /// <summary>A property that an old record lacks may get a new default at each read, such as a new Guid.</summary>
+    /// <summary>
+    /// Returns the indexed values of a record, and throws if two reads of the record differ in them. A property that an
+    /// old record lacks may get a new default at each read, such as a new Guid.
+    /// </summary>
     private IndexValues StableValuesOf(KeyValue record) =>
         index.ValuesOf(record) is var values && IndexBatch.AreSame(values, index.ValuesOf(record))
             ? values

@@ -4,27 +4,38 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Brings the stored definitions of a map's indexes into line with what the running processes have declared (X7). Each
-/// method is one transaction, and is safe to repeat from any process.
+/// Keeps the stored definitions of a map's indexes in line with what the running processes have declared (rule X7).
 /// </summary>
+/// <remarks>
+/// During a rolling deployment, two versions of an application run with different indexes. Each process announces its
+/// indexes under a lease, and that list decides: a unique index is enforced once all processes have it, and an index is
+/// retired only when none has it. Each asynchronous method is one transaction, and is safe to repeat from any process.
+/// </remarks>
 internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
 {
     /// <summary>
-    /// An index that this map does not mention may belong to another service, which is just being restarted. Its drop would
-    /// lose nothing, but that service would have to wait for a new build.
+    /// How long an index must be unused before a map that does not mention it drops it. The index may belong to another
+    /// service, which is just being restarted. A drop would lose nothing, but that service would have to wait for a new
+    /// build.
     /// </summary>
     private static readonly TimeSpan KeptUnused = TimeSpan.FromMinutes(10);
 
     private MapKeys Keys => map.Keys;
 
-    /// <summary>The value of a process's key in <see cref="MapKeys.Processes"/>.</summary>
+    /// <summary>
+    /// Returns the value of this process's key in <see cref="MapKeys.Processes"/>: the ids of its indexes, separated by
+    /// slashes.
+    /// </summary>
     public static byte[] WriteProcess(MapIndexes map) =>
         Encoding.UTF8.GetBytes(string.Join('/', map.All.Select(index => index.Id)));
 
+    /// <summary>Returns whether a process has announced the index with this id.</summary>
     public static bool ProcessHas(KeyValue process, string index) =>
         KeyText.Of(process.Value).Split('/').Contains(index);
 
-    /// <summary>For a declared map: defines its indexes, and retires those that the application does not need any more.</summary>
+    /// <summary>
+    /// Defines the indexes of a declared map, and retires those that the application does not need any more.
+    /// </summary>
     public Task<bool> SynchronizeAsync(CancellationToken ct) =>
         ChangeAsync(
             async (t, seen) =>
@@ -42,7 +53,10 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
             ct
         );
 
-    /// <summary>For any other map: defines its indexes if it has no records yet, because then there is nothing to build.</summary>
+    /// <summary>
+    /// Defines the indexes of a map that no host has declared, but only if the map has no records yet, because then
+    /// there is nothing to build.
+    /// </summary>
     public Task<bool> DefineIfEmptyAsync(CancellationToken ct) =>
         ChangeAsync(
             async (t, seen) =>
@@ -88,14 +102,19 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
             }
         }
 
-        // Earlier, it would stop the servers of the version before.
+        // A unique index is enforced only when all processes have it. Any earlier, the store would refuse the writes of
+        // the previous version's servers.
         if (own.Definition.IsUnique && stored?.IsEnforced != true && seen.Processes.All(one => ProcessHas(one, own.Id)))
         {
             t.Put(Keys.State(own.Id, MapKeys.Enforced).AsMemory(), default);
         }
     }
 
-    /// <summary>An enforced index goes only if the application says so. Merely forgetting it must not allow duplicates.</summary>
+    /// <summary>
+    /// Drops a stored index that this map lacks, once no process has it and its successor, if any, is built. An
+    /// enforced index is retired only if the application says so, because merely forgetting it must not allow
+    /// duplicates.
+    /// </summary>
     private void Retire(LoomTransaction t, Seen seen, StoredIndex other)
     {
         if (other.IsEnforced && !map.Retires(other))
@@ -118,6 +137,9 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
         }
     }
 
+    /// <summary>
+    /// Runs a change as one transaction, which has read the stored indexes and the running processes.
+    /// </summary>
     /// <returns>Whether it has written anything.</returns>
     private async Task<bool> ChangeAsync(Func<LoomTransaction, Seen, ValueTask> change, CancellationToken ct)
     {

@@ -3,7 +3,9 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>Faults of indexes: cause, outcome, fix, in that order.</summary>
+/// <summary>
+/// Creates the errors about indexes. Each message gives the cause, the outcome and the fix, in that order.
+/// </summary>
 internal static class IndexErrors
 {
     private const int GroupsInMessage = 20;
@@ -35,25 +37,41 @@ internal static class IndexErrors
         );
     }
 
-    public static LoomException Lacks(MapIndexes map, StoredIndex stored) =>
-        new(
+    public static LoomException Lacks(MapIndexes map, StoredIndex stored)
+    {
+        if (map.All.FirstOrDefault(index => index.Name == stored.Name) is { } own)
+        {
+            return new(
+                LoomErrorCode.OutdatedMap,
+                $"The index '{stored.Name}' of the map '{map.Name}' is stored as ({stored.Definition}), and this object has it as ({own.Definition}). Nothing was applied. Use the application's own declaration of the map. If you mean to change the index, call its RebuildAsync, or register the map with AddMap."
+            );
+        }
+
+        return new(
             LoomErrorCode.OutdatedMap,
-            map.All.FirstOrDefault(own => own.Name == stored.Name) is { } own
-                    ? $"The index '{stored.Name}' of the map '{map.Name}' is stored as ({stored.Definition}), and this object has it as ({own.Definition}). Nothing was applied. Use the application's own declaration of the map. If you mean to change the index, call its RebuildAsync, or register the map with AddMap."
-                : map.IsDeclared
-                    ? $"The map '{map.Name}' has the index '{stored.Name}' ({stored.Definition}), and this version of the application lacks it, so it could write duplicates. Nothing was applied. Add it with AddIndex. If you mean to remove it, call RemoveIndex(\"{stored.Name}\") in the map's constructor, or DropIndexAsync once."
+            map.IsDeclared
+                ? $"The map '{map.Name}' has the index '{stored.Name}' ({stored.Definition}), and this version of the application lacks it, so it could write duplicates. Nothing was applied. Add it with AddIndex. If you mean to remove it, call RemoveIndex(\"{stored.Name}\") in the map's constructor, or DropIndexAsync once."
                 : $"The map '{map.Name}' has the index '{stored.Name}' ({stored.Definition}), and this object lacks it. Nothing was applied. Each call of store.Map makes a new object without indexes, so use the one that has them all. If you mean to remove the index, call DropIndexAsync."
         );
+    }
 
-    public static LoomException NotBuilt(MapIndexes map, IndexLayout index, string? problem) =>
-        new(
+    public static LoomException NotBuilt(MapIndexes map, IndexLayout index, string? problem)
+    {
+        if (problem is not null)
+        {
+            return new(
+                LoomErrorCode.IndexNotBuilt,
+                $"The index '{index.Name}' of the map '{map.Name}' cannot be built. Nothing was read or applied. {problem}"
+            );
+        }
+
+        return new(
             LoomErrorCode.IndexNotBuilt,
-            problem is not null
-                    ? $"The index '{index.Name}' of the map '{map.Name}' cannot be built. Nothing was read or applied. {problem}"
-                : map.IsDeclared
-                    ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was read or applied. Try again later. The build needs a host that has started, and may write the map."
+            map.IsDeclared
+                ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was read or applied. Try again later. The build needs a host that has started, and may write the map."
                 : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed, or many records were written without it. Nothing was read or applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you."
         );
+    }
 
     public static LoomException NotBuiltThen(MapIndexes map, IndexLayout index, Revision at) =>
         new(

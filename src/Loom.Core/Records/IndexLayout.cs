@@ -3,9 +3,13 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>An index as this process has declared it.</summary>
-/// <param name="definition">What the store keeps about it.</param>
-/// <param name="selector">The typed function that gives the values of a record. Only its map knows the type, and calls it.</param>
+/// <summary>
+/// One index as this process has declared it: its definition, and the selector that computes the indexed values of a
+/// record.
+/// </summary>
+/// <param name="definition">What the store keeps about the index.</param>
+/// <param name="selector">The typed function that returns the indexed values of a record. Only the map knows its type,
+/// and calls it.</param>
 /// <param name="valuesOfStored">Reads a stored record, and runs the selector on it.</param>
 internal sealed partial class IndexLayout(
     IndexDefinition definition,
@@ -22,12 +26,16 @@ internal sealed partial class IndexLayout(
     /// <inheritdoc cref="IndexDefinition.Id"/>
     public string Id { get; } = definition.Id;
 
-    /// <summary>A query has met an entry that the selector does not give, so the whole index should be checked.</summary>
+    /// <summary>
+    /// Whether an entry was found that the selector does not return for its record, so that the whole index should be
+    /// checked.
+    /// </summary>
     public bool IsSuspect { get; set; }
 
     /// <summary>
-    /// The source text of a selector without what cannot change its result: white space, the name of a single parameter, and
-    /// the operator that forgives null. So <c>user => user.Email!</c> and <c>u => u.Email</c> are the same index.
+    /// Returns the source text of a selector without the parts that cannot change its result: white space, the name of
+    /// a single parameter, and the null-forgiving operator. So <c>user =&gt; user.Email!</c> and <c>u =&gt; u.Email</c>
+    /// are the same index.
     /// </summary>
     public static string Normalize(string? source)
     {
@@ -39,22 +47,39 @@ internal sealed partial class IndexLayout(
             text = text[lambda.Length..];
         }
 
-        return Token()
-            .Replace(text, token => token.Groups["ignored"].Success ? ""
-                : token.Groups["name"].Value == parameter && parameter != "" ? "_"
-                : token.Value);
+        return Token().Replace(text, NormalizeToken);
+
+        string NormalizeToken(Match token)
+        {
+            if (token.Groups["ignored"].Success)
+            {
+                return "";
+            }
+
+            bool isParameter = parameter != "" && token.Groups["name"].Value == parameter;
+            return isParameter ? "_" : token.Value;
+        }
     }
 
-    /// <exception cref="LoomException">UnreadableRecord, also if the selector throws. OutdatedMap: it has a higher version.</exception>
+    /// <summary>Returns the values that a stored record has in this index.</summary>
+    /// <exception cref="LoomException">UnreadableRecord, also if the selector throws. OutdatedMap, if the record has a
+    /// higher version than the map.</exception>
     public IndexValues ValuesOf(KeyValue record) => valuesOfStored(record);
 
-    /// <summary>Whether an error of <see cref="ValuesOf"/> says that a record must be corrected before it can be indexed.</summary>
+    /// <summary>
+    /// Returns whether an error of <see cref="ValuesOf"/> means that the record must be corrected before it can be
+    /// indexed.
+    /// </summary>
     public static bool HasNoValues(LoomException error) =>
         error.Code is LoomErrorCode.UnreadableRecord or LoomErrorCode.RequestTooLarge;
 
-    /// <summary>Returns null if this process cannot read the record, its selector throws, or its values are too large.</summary>
+    /// <summary>
+    /// Returns the values that a stored record has in this index. It returns null if this process cannot read the
+    /// record, the selector throws, or the values are too large.
+    /// </summary>
     /// <param name="record">The stored record.</param>
-    /// <param name="fault">What is wrong with it. A higher version is no fault, because a newer process will index it.</param>
+    /// <param name="fault">What is wrong with the record, or null. A higher version is no fault, because a newer
+    /// process will index the record.</param>
     public IndexValues? TryValuesOf(KeyValue record, out LoomException? fault)
     {
         fault = null;

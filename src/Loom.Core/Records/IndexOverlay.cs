@@ -2,22 +2,28 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>
-/// Corrects the stored entries of an index for one query. Two kinds of records have entries that may be outdated: those that
-/// are pending, and those that the query's transaction has written, because the store changes entries only at the commit.
-/// Their stored entries are hidden, and the right ones are put in their place.
-/// </summary>
+/// <summary>Corrects the stored entries of an index for one query (rule X7).</summary>
+/// <remarks>
+/// Two kinds of records may have outdated entries: pending records, which were written without this index, and records
+/// that the query's own transaction has written, because the store changes entries only at the commit. The overlay
+/// hides their stored entries, and merges the right ones into each step of the query.
+/// </remarks>
 /// <param name="keys">The map.</param>
 /// <param name="index">The index.</param>
 /// <param name="idParts">How many parts the keys of the map have.</param>
-/// <param name="query">Its range and its direction count.</param>
+/// <param name="query">The query, of which only the range and the direction are used.</param>
 internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, int idParts, RangeQuery query)
 {
-    // By the key of the record. Null: the record must be read to know its values.
+    // The right values of each record whose stored entries are hidden, by the record's key. A null means that the
+    // record must still be read.
     private readonly Dictionary<KeyRange, IndexValues?> replaced = [];
     private readonly List<KeyRange> deletedRanges = [];
     private Queue<KeyValue> added = [];
 
+    /// <summary>
+    /// Computes the right entries for the records that have one of these pending marks, and for those that the
+    /// transaction has written.
+    /// </summary>
     /// <returns>Whether any entry needs a correction.</returns>
     public async ValueTask<bool> ReadAsync(
         Reader reader,
@@ -44,7 +50,9 @@ internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, int idParts,
         return true;
     }
 
-    /// <summary>The right entries for one step of the range. Call it for each step, in their order.</summary>
+    /// <summary>
+    /// Returns the corrected entries of one step of the range. Call it once for each step, in their order.
+    /// </summary>
     public IReadOnlyList<KeyValue> Correct(RangeResult step)
     {
         List<KeyValue> entries =
@@ -94,7 +102,8 @@ internal sealed class IndexOverlay(MapKeys keys, IndexLayout index, int idParts,
                 }
                 catch (LoomException error) when (IndexLayout.HasNoValues(error))
                 {
-                    // It has no value that a query could ask for. One that reaches its old entries reports it, and the others go on.
+                    // The record has no value that a query could ask for, so its old entries stay. A query that reaches
+                    // them reports the error, and other queries go on.
                     replaced.Remove(some[i]);
                 }
             }

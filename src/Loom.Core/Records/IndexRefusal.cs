@@ -2,28 +2,38 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>
-/// Deals with a commit that the store has refused because of the indexes of one map. The store gives only a code, so this
-/// reads what it has. If the cause can be mended, it does that, and the commit is tried again. Otherwise it throws an error
-/// that names the index.
-/// </summary>
+/// <summary>Handles a commit that the store has refused because of the indexes of one map.</summary>
+/// <remarks>
+/// The store returns only an error code, so this class reads the stored indexes to find the cause. If it can fix the
+/// cause, for example by defining an index or indexing pending records, it does so, and the commit is retried.
+/// Otherwise it throws an error that names the index.
+/// </remarks>
 internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction refused)
 {
     private readonly List<PutOperation> puts = refused.Puts().FindAll(put => map.Keys.Records.Contains(put.Key.Span));
 
+    /// <summary>
+    /// Returns whether an error has one of the codes with which the store refuses a write because of an index.
+    /// </summary>
     public static bool Is(LoomException error) =>
         error.Code is LoomErrorCode.OutdatedMap or LoomErrorCode.IndexNotBuilt or LoomErrorCode.UniqueViolation;
 
-    /// <summary>Whether a transaction writes keys of a map without going through a map that has indexes. No retry mends that.</summary>
+    /// <summary>
+    /// Returns whether a transaction writes keys of a map without going through a map object that has indexes. No retry
+    /// can fix that.
+    /// </summary>
     public static bool BypassesMaps(Transaction transaction) =>
         transaction
             .Puts()
             .Exists(put => put.IndexedValues.IsEmpty && MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record)
         || transaction.Written().Exists(range => MapKeys.PartOf(range.Start.Span, out _) == MapPart.Derived);
 
-    /// <summary>Returns if another attempt may succeed, or if this map was not the cause.</summary>
-    /// <param name="code">Of the refusal.</param>
-    /// <param name="mayWait">The call still has time to wait for a build.</param>
+    /// <summary>
+    /// Fixes the cause of the refusal, or throws an error that explains it. It returns if another attempt may succeed,
+    /// or if this map was not the cause.
+    /// </summary>
+    /// <param name="code">The error code of the refusal.</param>
+    /// <param name="mayWait">Whether the call still has time to wait for a build.</param>
     /// <param name="ct">Stops the waiting.</param>
     public async Task ResolveAsync(LoomErrorCode code, bool mayWait, CancellationToken ct)
     {
@@ -56,6 +66,10 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         }
     }
 
+    /// <summary>
+    /// Defines the map's indexes where that is allowed, and returns the stored ones. It throws if the map lacks an
+    /// index that it must have, or has one that cannot be defined.
+    /// </summary>
     private async Task<StoredIndex[]> RequireDefinedAsync(CancellationToken ct)
     {
         IndexDefinitions definitions = new(store, map);
@@ -86,6 +100,10 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
     private IndexLayout? Undefined(StoredIndex[] stored) =>
         map.All.FirstOrDefault(own => !Array.Exists(stored, one => one.Id == own.Id));
 
+    /// <summary>
+    /// Throws if a value that the commit adds to a unique index is taken, or if the index is not built and the call
+    /// cannot wait for its build.
+    /// </summary>
     private async Task CheckAsync(
         IndexLayout index,
         StoredIndex state,
@@ -96,7 +114,8 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
     {
         if (!state.IsBuilt)
         {
-            // Then a write that keeps its record's values brings no new one, and need not wait for the build.
+            // Index the commit's own records now. A write that keeps its record's values then adds no new value, and
+            // need not wait for the build.
             await new IndexBuilder(store, map, index)
                 .IndexAsync(puts.Select(put => put.Key.ToArray()), ct)
                 .ConfigureAwait(false);
@@ -126,7 +145,10 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
             select new Claim(map.Keys.IdOf(put.Key), value),
         ];
 
-    /// <summary>The other owner of a value is a record of this commit, or a stored one that the commit leaves alone.</summary>
+    /// <summary>
+    /// Throws <c>UniqueViolationException</c> if an added value has another owner: another record of this commit, or a
+    /// stored record that the commit does not write.
+    /// </summary>
     private async Task RequireFreeAsync(
         IndexLayout index,
         string form,
@@ -160,6 +182,6 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         }
     }
 
-    /// <summary>A record wants a value of a unique index.</summary>
+    /// <summary>The id of a record, and a value that the commit wants it to have in a unique index.</summary>
     private readonly record struct Claim(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte> Value);
 }

@@ -2,14 +2,27 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>The beginning of a query: its first step, and all that it must know to read its index rightly at that revision.</summary>
+/// <summary>
+/// The start of a query: its first step, and the corrections that are needed to read its index at that revision.
+/// </summary>
+/// <remarks>
+/// A query of an index must equal a filter over all records, or fail (rule X7). So the first step is read together with
+/// the index's "built" key and its pending marks, at one revision.
+/// </remarks>
 /// <param name="First">The first step. Its revision is that of the whole query.</param>
 /// <param name="Overlay">The corrections that the stored entries need, or null if there are none.</param>
 internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
 {
-    /// <summary>Each query reads all pending records. With more, the index counts as not built until they are indexed.</summary>
+    /// <summary>
+    /// The maximum number of pending records, all of which each query must read. With more, the index counts as not
+    /// built until they are indexed.
+    /// </summary>
     private const int MaxPending = 1000;
 
+    /// <summary>
+    /// Reads the first step of a query, through an index or, if <paramref name="index"/> is null, in the order of the
+    /// keys.
+    /// </summary>
     /// <exception cref="LoomException">IndexNotBuilt. A declared map has waited for the build first.</exception>
     public static async ValueTask<IndexView> OpenAsync(
         Reader reader,
@@ -34,7 +47,7 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
                 return view;
             }
 
-            // An older revision stays as it is.
+            // The query names its revision, and no build can change the past.
             if (first.Revision.Number > 0)
             {
                 throw IndexErrors.NotBuiltThen(map, index, first.Revision);
@@ -107,7 +120,10 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         return found.KeyValues.Count == 0;
     }
 
-    /// <summary>Only a declared map waits, because only there a build will come by itself.</summary>
+    /// <summary>
+    /// Waits until the index can serve queries, or throws. Only a declared map waits, because no build starts by itself
+    /// for any other map.
+    /// </summary>
     private static async ValueTask WaitForBuildAsync(
         ILoomStore store,
         MapIndexes map,
@@ -116,7 +132,7 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         CancellationToken ct
     )
     {
-        // These reads are no part of a transaction whose function has called.
+        // These reads are not part of the transaction whose function may be the caller.
         TransactionReads.Enter(null);
         StoredIndex? stored = null;
         while (await backoff.WaitAsync(ct).ConfigureAwait(false))

@@ -8,7 +8,9 @@ using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
-/// <summary>The options of the calls that name no serializer. They store each object by its fields.</summary>
+/// <summary>
+/// Provides the JSON options for calls that name no serializer. They store each object by its fields.
+/// </summary>
 [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
 internal static class JsonDefaults
 {
@@ -28,8 +30,8 @@ internal static class JsonDefaults
         };
 
     /// <summary>
-    /// The options of an application, changed so that they too store objects by their fields. Options with a context or
-    /// with another resolver stay as they are, so that they act the same in a native program.
+    /// Returns an application's options, extended so that they too store objects by their fields. Options with a
+    /// context or with another resolver stay as they are, so that they act the same in a native program.
     /// </summary>
     public static JsonSerializerOptions Extend(JsonSerializerOptions options)
     {
@@ -47,7 +49,9 @@ internal static class JsonDefaults
             );
     }
 
-    /// <summary>Writes names, and reads names and numbers. An enum that names its own converter keeps it.</summary>
+    /// <summary>
+    /// Writes enums by name, and reads both names and numbers. An enum that names its own converter keeps it.
+    /// </summary>
     [RequiresDynamicCode(LoomSerializer.Reflects)]
     private sealed class EnumNames : JsonConverterFactory
     {

@@ -6,13 +6,19 @@ using System.Text.Json.Serialization;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Carries the members that a type does not know from a stored value into the value that replaces it. An object is
-/// found again by its property or its key. An element of a list has neither, so it is found by its known members.
+/// Copies the JSON members that a type does not know from a stored value into the value that replaces it. So an update
+/// by an older version of an application keeps what a newer version has added.
 /// </summary>
+/// <remarks>
+/// Each unknown member must go back into the object that it came from. An object is matched by its property name or its
+/// dictionary key. An element of a list has neither, so it is matched by its known members. If a match is not certain,
+/// the update fails.
+/// </remarks>
 internal sealed class JsonMerge(JsonDocumentOptions parsing)
 {
     private readonly List<Change> changes = [];
 
+    /// <summary>Returns <paramref name="next"/> with the unknown members of <paramref name="stored"/> added.</summary>
     /// <exception cref="LoomException">OutdatedMap: it is not certain to which object a member belongs now.</exception>
     public static byte[] Keep(KnownMembers type, string key, ReadOnlyMemory<byte> stored, byte[] next)
     {
@@ -43,7 +49,10 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
             : Encoding.UTF8.GetBytes(merged.ToJsonString(options));
     }
 
-    /// <summary>Null: a transaction has read other bytes, and puts a typed value in their place.</summary>
+    /// <summary>
+    /// Parses a stored value, or returns null if it is not JSON. That happens if a transaction has read other bytes,
+    /// and puts a typed value in their place.
+    /// </summary>
     private static JsonDocument? TryParse(ReadOnlyMemory<byte> stored, JsonDocumentOptions parsing)
     {
         try
@@ -58,7 +67,7 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
 
     private static string TextOf(JsonNode? value) => value?.ToJsonString() ?? "null";
 
-    /// <summary>What this type would write for a stored value that it has not changed.</summary>
+    /// <summary>Returns the JSON that this type would write for a stored value that it has not changed.</summary>
     private static string AsWritten(KnownMembers type, JsonElement stored)
     {
         try
@@ -67,14 +76,15 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            // A getter may throw on an old value. That must not stop the update that mends it.
+            // A getter may throw on an old value. That must not stop the update that fixes the value.
             return stored.GetRawText();
         }
     }
 
     /// <summary>
-    /// An object with unknown members may have moved: its old value is in another place, or its place has the old value
-    /// of another object. Null counts as a value, so this also finds one that is gone while another is new.
+    /// Returns the change of an object with unknown members that may have moved, or null if there is none. An object
+    /// may have moved if its old value is now in another place, or its place has the old value of another object. Null
+    /// counts as a value, so this also finds an object that is gone while another is new.
     /// </summary>
     private Change? FindUncertain()
     {
@@ -85,7 +95,10 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
         );
     }
 
-    /// <summary>Visits one place. A value that is gone has no <paramref name="next"/>, and a new one nothing stored.</summary>
+    /// <summary>
+    /// Merges the values at one place of the document. For a removed value <paramref name="next"/> is null, and for a
+    /// new value <paramref name="stored"/> is the default.
+    /// </summary>
     private void Visit(KnownMembers? type, JsonElement stored, JsonNode? next)
     {
         if (type?.Element is { } element && (stored.ValueKind == JsonValueKind.Array || next is JsonArray))
@@ -111,7 +124,8 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
         }
         else if ((reader ?? writer) is { } actual)
         {
-            (string? before, string? after) = (reader is null ? null : AsWritten(type, stored), next?.ToJsonString());
+            string? before = reader is null ? null : AsWritten(type, stored);
+            string? after = next?.ToJsonString();
             string? unknown = VisitMembers(actual, reader is null ? [] : [.. stored.EnumerateObject()], next ?? []);
             if (before != after)
             {
@@ -122,7 +136,8 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
         }
     }
 
-    /// <summary>Returns the name of an unknown member of this object itself, if it has one.</summary>
+    /// <summary>Merges the members of one object.</summary>
+    /// <returns>The name of an unknown member of this object itself, or null if it has none.</returns>
     private string? VisitMembers(KnownMembers type, JsonProperty[] stored, JsonObject next)
     {
         HashSet<string> added = [.. next.Select(member => member.Key)];
@@ -136,7 +151,7 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
                 continue;
             }
 
-            // It keeps its place, because a discriminator must stay first.
+            // The unknown member keeps its position, because a type discriminator must stay first.
             unknown = member.Name;
             next.Remove(unknown);
             next.Insert(Math.Min(place, next.Count), unknown, JsonNode.Parse(member.Value.GetRawText(), null, parsing));
@@ -177,6 +192,9 @@ internal sealed class JsonMerge(JsonDocumentOptions parsing)
         }
     }
 
-    /// <summary>The known members of the object in one place, before and after the update. Null: there is none.</summary>
+    /// <summary>
+    /// The known members of the object at one place, as JSON before and after the update. A side is null if the place
+    /// has no object then.
+    /// </summary>
     private sealed record Change(Type Type, string? Before, string? After, string? Unknown);
 }

@@ -4,16 +4,19 @@ using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
-/// <summary>The serializer for JSON. It refuses a value that would not come back, and keeps unknown members in an update.</summary>
+/// <summary>
+/// The serializer for JSON. It refuses a value that would not come back, and keeps unknown members in an update.
+/// </summary>
 internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsItself
 {
     private readonly JsonTypeInfo<T> type;
 
     /// <param name="type">The metadata of the values.</param>
-    /// <param name="isPlain">Tells which values need not be read back. Null if all do.</param>
+    /// <param name="isPlain">Returns true for a value that need not be read back to test it. If it is null, all values
+    /// are read back.</param>
     public JsonValues(JsonTypeInfo<T> type, Func<object, bool>? isPlain = null)
     {
-        // Not at the first write: a process that only reads would get wrong values too.
+        // Check now, and not at the first write, because a process that only reads would get wrong values too.
         ContextLimits.Require(type, []);
         this.type = type;
         Format = new JsonFormat(type, type, isPlain);
@@ -44,7 +47,10 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
     public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next) =>
         KnownMembers.Of(type) is { } known ? JsonMerge.Keep(known, key, stored, next) : next;
 
-    /// <summary>The name of a member that <see cref="Deserialize"/> has skipped, or null if it has read the whole value.</summary>
+    /// <summary>
+    /// Returns the name of a member that <see cref="Deserialize"/> skips in this value, or null if it reads the whole
+    /// value.
+    /// </summary>
     public string? FirstUnknown(ReadOnlyMemory<byte> stored)
     {
         if (KnownMembers.Of(type) is not { } known)

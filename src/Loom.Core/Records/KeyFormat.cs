@@ -3,23 +3,35 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Store.Records;
 
-/// <summary>
-/// Turns keys of one type into text whose UTF-8 bytes have the order of the keys. A tuple is its parts, joined by
-/// <see cref="Separator"/>. No part holds that character, so a short part comes before a longer one that begins with it.
-/// </summary>
+/// <summary>Encodes keys or indexed values of one type as text whose UTF-8 bytes sort like the values.</summary>
+/// <remarks>
+/// <para>The store orders keys only by their bytes, but a query wants numbers, dates and tuples in their own order. So
+/// each part is written in an order-preserving form (<see cref="KeyPart"/>), and the parts of a tuple are joined by
+/// <see cref="Separator"/>. Range queries rely on two invariants:</para>
+/// <list type="bullet">
+/// <item>No part contains the separator, so the text can always be split into its parts again.</item>
+/// <item>The separator sorts before every other character. So a short part comes before a longer one that starts with
+/// it, and all tuples with the same leading parts are adjacent.</item>
+/// </list>
+/// </remarks>
 internal sealed class KeyFormat
 {
     public const char Separator = '\0';
 
-    /// <summary>The character after <see cref="Separator"/>: a key and this end all that belongs to the key.</summary>
+    /// <summary>
+    /// The character that follows <see cref="Separator"/>. A key with this character appended is the exclusive end of a
+    /// range that has the key and all tuples that start with it.
+    /// </summary>
     public const char AfterSeparator = '\u0001';
 
     private readonly KeyPartFormat[] parts;
     private readonly bool isTuple;
 
+    /// <summary>Creates the format for one type of keys or indexed values.</summary>
     /// <param name="type">The type of the keys.</param>
-    /// <param name="isIndexed">They are values of an index. Those are never read back, so they may lose a scale or a kind.</param>
-    /// <exception cref="NotSupportedException">Keys of this type have no order here.</exception>
+    /// <param name="isIndexed">Whether they are the values of an index. Those are never read back, so they may lose the
+    /// scale of a decimal or the kind of a date.</param>
+    /// <exception cref="NotSupportedException">Loom has no ordered encoding for this type.</exception>
     public KeyFormat(Type type, bool isIndexed = false)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
@@ -41,7 +53,9 @@ internal sealed class KeyFormat
         }
     }
 
-    /// <summary>The forms of the parts, as the definition of an index stores them.</summary>
+    /// <summary>
+    /// The names of the parts' encodings, such as <c>string, integer</c>, as the definition of an index stores them.
+    /// </summary>
     public string Forms => string.Join(", ", parts.Select(part => part.Form));
 
     public int PartCount => parts.Length;
@@ -64,7 +78,7 @@ internal sealed class KeyFormat
         return isTuple ? WriteTuple((ITuple)key) : parts[0].Write(key);
     }
 
-    /// <summary>The text of the first parts of a tuple.</summary>
+    /// <summary>Encodes the leading parts of a tuple, which select all tuples that start with them.</summary>
     public string WriteFirst(object?[] first)
     {
         ArgumentNullException.ThrowIfNull(first);
@@ -73,6 +87,7 @@ internal sealed class KeyFormat
             : throw new ArgumentException($"Give from 1 to {parts.Length} parts of the key.", nameof(first));
     }
 
+    /// <summary>Decodes a key from its text.</summary>
     /// <exception cref="FormatException">The text is no key of this type.</exception>
     /// <exception cref="OverflowException">A number is too large for this type.</exception>
     public TKey Read<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey>(string text)

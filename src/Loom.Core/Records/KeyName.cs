@@ -1,6 +1,9 @@
 namespace Loom.Store.Records;
 
-/// <summary>The key of a record for the message of an error. Its two parts are joined only if there is one.</summary>
+/// <summary>
+/// The key of a record for an error message. Its prefix and its id are joined only if an error occurs, so a successful
+/// read does not allocate the text.
+/// </summary>
 internal readonly record struct KeyName(string Prefix, string Id)
 {
     public static implicit operator KeyName(string key) => new("", key);

@@ -2,33 +2,45 @@ using System.Globalization;
 
 namespace Loom.Store.Records;
 
-/// <summary>
-/// One part of a key as text. This is a stored format (docs/embed/records.md): a change here loses the records of
-/// users.
-/// </summary>
+/// <summary>Encodes one part of a key as text whose UTF-8 bytes sort like the values, and decodes it.</summary>
+/// <remarks>
+/// This is a stored format (docs/reference/keys.md). After a change here, users would no longer find their records.
+/// Each form keeps the order of its type, and none contains the character 0, which separates the parts of a tuple.
+/// </remarks>
 internal static class KeyPart
 {
-    /// <summary>No escaped string is this text. It sorts before all values but the empty string, which has no bytes.</summary>
+    /// <summary>
+    /// The text of a null in an index. No escaped string equals it. It sorts before all values except the empty string,
+    /// which has no bytes.
+    /// </summary>
     public const string Null = "\u0001";
 
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'";
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
-    /// <summary>The name of a type's text. Types with the same name can share an index. Null: the type has none.</summary>
+    /// <summary>
+    /// The name of the encoding for a type (<see cref="KeyForms"/>), or null if the type has none. Types whose
+    /// encodings have the same name can share an index.
+    /// </summary>
     public static string? FormOf(Type type, bool isIndexed) =>
-        IsInteger(type) ? KeyForms.Integer
-        : type == typeof(string) ? KeyForms.String
-        : type == typeof(bool) ? KeyForms.Bool
-        : type == typeof(Guid) ? KeyForms.Guid
-        : type == typeof(DateOnly) ? KeyForms.Date
-        : type == typeof(DateTimeOffset) || type == typeof(DateTime) ? KeyForms.Time
-        : !isIndexed ? null
-        : type == typeof(decimal) ? KeyForms.Decimal
-        : type == typeof(double) ? KeyForms.Double
-        : type == typeof(float) ? KeyForms.Float
-        : type == typeof(TimeSpan) ? KeyForms.Duration
-        : type == typeof(TimeOnly) ? KeyForms.TimeOfDay
-        : null;
+        type switch
+        {
+            _ when IsInteger(type) => KeyForms.Integer,
+            _ when type == typeof(string) => KeyForms.String,
+            _ when type == typeof(bool) => KeyForms.Bool,
+            _ when type == typeof(Guid) => KeyForms.Guid,
+            _ when type == typeof(DateOnly) => KeyForms.Date,
+            _ when type == typeof(DateTimeOffset) || type == typeof(DateTime) => KeyForms.Time,
+
+            // The other types can be indexed, but cannot be the key of a map.
+            _ when !isIndexed => null,
+            _ when type == typeof(decimal) => KeyForms.Decimal,
+            _ when type == typeof(double) => KeyForms.Double,
+            _ when type == typeof(float) => KeyForms.Float,
+            _ when type == typeof(TimeSpan) => KeyForms.Duration,
+            _ when type == typeof(TimeOnly) => KeyForms.TimeOfDay,
+            _ => null,
+        };
 
     public static string Write(Type type, object? part)
     {
@@ -67,23 +79,34 @@ internal static class KeyPart
     }
 
     public static object Read(Type type, string text) =>
-        type == typeof(string) ? Unescape(text)
-        : type == typeof(bool) ? bool.Parse(text)
-        : type == typeof(Guid) ? Guid.ParseExact(text, "D")
-        : type == typeof(DateOnly) ? DateOnly.ParseExact(text, "O", Invariant)
-        : type == typeof(DateTimeOffset)
-            ? DateTimeOffset.ParseExact(text, TimeFormat, Invariant, DateTimeStyles.AssumeUniversal)
-        : type == typeof(DateTime) ? ((DateTimeOffset)Read(typeof(DateTimeOffset), text)).UtcDateTime
-        : ReadInteger(type, text);
+        type switch
+        {
+            _ when type == typeof(string) => Unescape(text),
+            _ when type == typeof(bool) => bool.Parse(text),
+            _ when type == typeof(Guid) => Guid.ParseExact(text, "D"),
+            _ when type == typeof(DateOnly) => DateOnly.ParseExact(text, "O", Invariant),
+            _ when type == typeof(DateTimeOffset) => ReadTime(text),
+            _ when type == typeof(DateTime) => ReadTime(text).UtcDateTime,
+            _ => ReadInteger(type, text),
+        };
 
-    /// <summary>Enums are integers here.</summary>
+    private static DateTimeOffset ReadTime(string text) =>
+        DateTimeOffset.ParseExact(text, TimeFormat, Invariant, DateTimeStyles.AssumeUniversal);
+
+    /// <summary>Returns whether a type is an integer type or an enum.</summary>
     private static bool IsInteger(Type type) => Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.UInt64;
 
-    /// <summary>A minus sorts before all digits. The distance from the smallest number rises with the number.</summary>
+    /// <summary>
+    /// Encodes an integer as 20 digits. A negative one becomes a minus, which sorts before all digits, and its distance
+    /// from <c>long.MinValue</c>, which rises with the number.
+    /// </summary>
     private static string WriteSigned(long number) =>
         number >= 0 ? number.ToString("d20", Invariant) : "-" + (number - long.MinValue).ToString("d19", Invariant);
 
-    /// <summary>29 digits, a point and 28 digits. After a minus each digit is taken from 9, which reverses the order.</summary>
+    /// <summary>
+    /// Encodes a decimal as 29 digits, a point and 28 digits. After a minus, each digit is subtracted from 9, which
+    /// reverses the order.
+    /// </summary>
     private static string WriteDecimal(decimal number)
     {
         string digits = Math.Abs(number).ToString("f28", Invariant).PadLeft(58, '0');
@@ -91,18 +114,20 @@ internal static class KeyPart
     }
 
     /// <summary>
-    /// 16 hexadecimal digits in the order of <see cref="double.CompareTo(double)"/>: every NaN is one value and comes
-    /// first, and the two zeros are one value. The bits of a positive number rise with it, and those of a negative one
-    /// fall, so these are inverted.
+    /// Encodes a double as 16 hexadecimal digits in the order of <see cref="double.CompareTo(double)"/>: every NaN is
+    /// one value and comes first, and the two zeros are one value. The bits of a positive number rise with the number.
+    /// Those of a negative number fall as it rises, so they are inverted.
     /// </summary>
     private static string WriteDouble(double number)
     {
         const ulong sign = 1UL << 63;
         ulong bits = BitConverter.DoubleToUInt64Bits(number);
-        ulong ordered =
-            double.IsNaN(number) ? 0
-            : number < 0 ? ~bits
-            : bits | sign;
+        ulong ordered = number switch
+        {
+            _ when double.IsNaN(number) => 0UL,
+            < 0 => ~bits,
+            _ => bits | sign,
+        };
         return ordered.ToString("x16", Invariant);
     }
 
@@ -121,7 +146,9 @@ internal static class KeyPart
         return type.IsEnum ? Enum.ToObject(type, number) : number;
     }
 
-    /// <summary>Frees the character 0 for the separator, and keeps the order.</summary>
+    /// <summary>
+    /// Escapes the characters 0 and 1 in a way that keeps the order, so that 0 is free to be the separator.
+    /// </summary>
     private static string Escape(string text) =>
         text.Replace("\u0001", "\u0001\u0002", StringComparison.Ordinal)
             .Replace("\0", "\u0001\u0001", StringComparison.Ordinal);

@@ -6,7 +6,7 @@ namespace Loom.Store.Records;
 /// </summary>
 internal sealed class KeyPartFormat
 {
-    /// <summary>Ids may hold ids. The limit ends the search in a type that holds itself.</summary>
+    /// <summary>The maximum depth of ids that wrap other ids. It ends the search in a type that holds itself.</summary>
     private const int MaxDepth = 4;
 
     private readonly Type type;
@@ -38,7 +38,9 @@ internal sealed class KeyPartFormat
     /// <inheritdoc cref="KeyPart.FormOf"/>
     public string Form { get; }
 
-    /// <param name="part">An id may also be given as its value, such as the text of a prefix.</param>
+    /// <summary>Encodes one part as text.</summary>
+    /// <param name="part">The part. An id may also be given as the value that it wraps, such as the text of a
+    /// prefix.</param>
     /// <exception cref="ArgumentException">The part has another type, or would not be read back as it is.</exception>
     public string Write(object? part)
     {
@@ -52,8 +54,8 @@ internal sealed class KeyPartFormat
             return inner.Write(type.IsInstanceOfType(part) ? ValueOf(part) : part);
         }
 
-        // Converted to UTC, it would be the key of a DateTime that is not equal to it. Unconverted, it would come back as
-        // another moment.
+        // A local DateTime has no right encoding. Converted to UTC, it would be the key of a DateTime that is not equal
+        // to it. Unconverted, it would come back as another moment.
         return part is DateTime { Kind: DateTimeKind.Local } && !isIndexed
             ? throw new ArgumentException(
                 "A local DateTime cannot be a key, because it depends on the time zone of the process. Nothing was applied. Call ToUniversalTime() on it.",
@@ -62,11 +64,15 @@ internal sealed class KeyPartFormat
             : KeyPart.Write(type, part);
     }
 
+    /// <summary>Decodes one part from its text.</summary>
     /// <exception cref="FormatException">The text is no part of this type.</exception>
     /// <exception cref="OverflowException">A number is too large for this type.</exception>
     public object Read(string text) => inner is null ? KeyPart.Read(type, text) : IdOf(inner.Read(text));
 
-    /// <summary>If each id comes back equal from its value, two different ids cannot have the same value.</summary>
+    /// <summary>
+    /// Returns the value under which an id is stored, and checks that the id comes back equal from it. If that holds
+    /// for each id, two different ids cannot have the same value.
+    /// </summary>
     private object? ValueOf(object id)
     {
         object? value = conversion!.ToValue(id);

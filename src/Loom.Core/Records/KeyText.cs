@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Loom.Store.Records;
 
-/// <summary>Keys as text and as bytes.</summary>
+/// <summary>Converts keys between text and their UTF-8 bytes.</summary>
 internal static class KeyText
 {
     public static UTF8Encoding Strict => Model.Bytes.Strict;
@@ -17,7 +17,10 @@ internal static class KeyText
 
     public static KeyRange Prefix(string prefix) => KeyRange.Prefix(Bytes(prefix));
 
-    /// <summary>A key in a message.</summary>
+    /// <summary>
+    /// Formats a key for an error message: quoted, cut off after 200 characters, and with commas between the parts of a
+    /// tuple.
+    /// </summary>
     public static string Show(string key) =>
         $"'{(key.Length > 200 ? key[..200] + "…" : key).Replace(KeyFormat.Separator, ',')}'";
 }

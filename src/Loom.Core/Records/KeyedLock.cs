@@ -1,6 +1,9 @@
 namespace Loom.Store.Records;
 
-/// <summary>An asynchronous lock for each key. With it, one caller reserves a block of ids while the others wait for that block.</summary>
+/// <summary>
+/// An asynchronous lock for each key. It lets one caller reserve a block of ids while the other callers wait for that
+/// block.
+/// </summary>
 internal sealed class KeyedLock
 {
     public const int MaxCallers = 10_000;
@@ -8,7 +11,7 @@ internal sealed class KeyedLock
     private readonly Lock gate = new();
     private readonly Dictionary<string, Line> lines = [];
 
-    /// <summary>Keys for which a caller holds a turn or waits.</summary>
+    /// <summary>The number of keys whose lock is held or waited for.</summary>
     public int Count
     {
         get
@@ -20,7 +23,9 @@ internal sealed class KeyedLock
         }
     }
 
-    /// <summary>Waits for the turn, in the order of the calls. The caller must <see cref="Leave"/> afterwards.</summary>
+    /// <summary>
+    /// Waits for the lock of a key, in the order of the calls. The caller must call <see cref="Leave"/> afterwards.
+    /// </summary>
     /// <exception cref="LoomException">Overloaded: the queue is full, or the timeout has run out.</exception>
     public async ValueTask EnterAsync(string key, TimeSpan timeout, CancellationToken ct)
     {
@@ -51,7 +56,8 @@ internal sealed class KeyedLock
         {
             if (!lines.TryGetValue(key, out Line? line))
             {
-                lines[key] = line = new Line(new SemaphoreSlim(1));
+                line = new Line(new SemaphoreSlim(1));
+                lines[key] = line;
             }
 
             if (line.Callers == MaxCallers)

@@ -7,11 +7,13 @@ using Loom.Store.Values;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// The names that a type reads from JSON. It needs only the serializer's metadata, so it works in a native program.
-/// A type with its own converter has none, and is trusted.
+/// Knows which JSON member names a type reads, so that the unknown members of a stored value can be found. It needs
+/// only the serializer's metadata, so it works in a native program. A type with its own converter has no such metadata,
+/// and is trusted.
 /// </summary>
-/// <param name="type">An object or a collection.</param>
-/// <param name="isDerived">A discriminator has chosen this type, so the type knows that name too.</param>
+/// <param name="type">The metadata of an object or a collection.</param>
+/// <param name="isDerived">Whether a type discriminator has chosen this type. The discriminator then counts as a known
+/// member too.</param>
 /// <param name="tag">The name of the discriminator.</param>
 internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerived = false)
 {
@@ -22,13 +24,16 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
 
     public JsonTypeInfo Type => type;
 
-    /// <summary>The name of the discriminator. Null: the type has no derived types.</summary>
+    /// <summary>The name of the type discriminator, or null if the type has no derived types.</summary>
     public string? Tag => tag;
 
-    /// <summary>Null: this is no collection, or its elements have no members.</summary>
+    /// <summary>
+    /// The known members of a collection's elements. It is null if this is no collection, or its elements have no
+    /// members.
+    /// </summary>
     public KnownMembers? Element => field ??= type.ElementType is { } element ? Inner(element) : null;
 
-    // Made at the first use, because a type may hold itself. A member with [JsonIgnore] has no accessors.
+    // This is built at its first use, because a type may hold itself. A member with [JsonIgnore] has no accessors.
     private Dictionary<string, Member> Members =>
         field ??= type
             .Properties.Where(one => !one.IsExtensionData && (one.Get is not null || one.Set is not null))
@@ -52,34 +57,69 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
                 one => new KnownMembers(type.Options.GetTypeInfo(one.DerivedType), tag, isDerived: true)
             );
 
-    /// <summary>Null: values of the type have no members.</summary>
-    public static KnownMembers? Of(JsonTypeInfo type) =>
-        type.Kind == JsonTypeInfoKind.None ? null
-        : TypeFacts.OptionalOf(type.Type) is { } inner ? Of(type.Options.GetTypeInfo(inner))
-        : All.GetValue(type, static one => new(one, one.PolymorphismOptions?.TypeDiscriminatorPropertyName));
+    /// <summary>Returns the known members of a type, or null if its values have no members.</summary>
+    public static KnownMembers? Of(JsonTypeInfo type)
+    {
+        if (type.Kind == JsonTypeInfoKind.None)
+        {
+            return null;
+        }
 
-    /// <summary>Whether a member is written and read back by the metadata of its type, and not by a converter of its own.</summary>
+        if (TypeFacts.OptionalOf(type.Type) is { } inner)
+        {
+            return Of(type.Options.GetTypeInfo(inner));
+        }
+
+        return All.GetValue(type, static one => new(one, one.PolymorphismOptions?.TypeDiscriminatorPropertyName));
+    }
+
+    /// <summary>
+    /// Returns whether a member is written and read back by the metadata of its type, and not by a converter of its
+    /// own.
+    /// </summary>
     public static bool IsNested(JsonPropertyInfo member, JsonTypeInfo owner) =>
         member is { Get: not null, CustomConverter: null } && JsonFaults.IsReadBack(member, owner);
 
-    /// <summary>The derived type that a discriminator names, or else this one.</summary>
+    /// <summary>Returns the derived type that a discriminator's value names, or this type if it names none.</summary>
     public KnownMembers Named(string? name) => name is null ? this : Derived.GetValueOrDefault(name, this);
 
-    /// <summary>The type that reads a stored object.</summary>
+    /// <summary>
+    /// Returns the type as which a stored object is read: the one that its discriminator names, or this one.
+    /// </summary>
     public KnownMembers ReaderOf(JsonElement stored) =>
         tag is not null && stored.TryGetProperty(tag, out JsonElement name) ? Named(name.ToString()) : this;
 
-    /// <summary>Null: the type skips a member of this name.</summary>
-    public Member? Find(string name) =>
-        (isDerived && name == tag) || (type.Options.ReferenceHandler is not null && name is "$id" or "$ref")
-            ? new(name, null)
-        : type.Kind == JsonTypeInfoKind.Dictionary ? new(name, Element)
-        : type.Kind != JsonTypeInfoKind.Object ? new(name, name == "$values" ? this : null)
-        : Members.TryGetValue(name, out Member known) ? known
-        : takesAll ? new(name, null)
-        : null;
+    /// <summary>Returns the member with this name, or null if the type would skip it in a read.</summary>
+    public Member? Find(string name)
+    {
+        bool isDiscriminator = isDerived && name == tag;
+        bool isReference = type.Options.ReferenceHandler is not null && name is "$id" or "$ref";
+        if (isDiscriminator || isReference)
+        {
+            return new Member(name, null);
+        }
 
-    /// <summary>The name of a member that the type skips, at any depth. Null: it reads the whole value.</summary>
+        if (type.Kind == JsonTypeInfoKind.Dictionary)
+        {
+            return new Member(name, Element);
+        }
+
+        if (type.Kind != JsonTypeInfoKind.Object)
+        {
+            return new Member(name, name == "$values" ? this : null);
+        }
+
+        if (Members.TryGetValue(name, out Member known))
+        {
+            return known;
+        }
+
+        return takesAll ? new Member(name, null) : null;
+    }
+
+    /// <summary>
+    /// Returns the name of a member that the type skips, at any depth, or null if it reads the whole value.
+    /// </summary>
     public string? FirstUnknown(JsonElement stored)
     {
         if (stored.ValueKind != JsonValueKind.Object)
@@ -104,13 +144,17 @@ internal sealed class KnownMembers(JsonTypeInfo type, string? tag, bool isDerive
         return null;
     }
 
-    /// <summary>A stored object usually has its members in the order of the type. Their names then need no strings.</summary>
+    /// <summary>
+    /// Finds a stored member, and first tries the member that the type has at the same position. Stored objects usually
+    /// have the type's order, and their names then need not be allocated as strings.
+    /// </summary>
     private Member? Find(JsonProperty stored, int place) =>
         place < InOrder.Length && stored.NameEquals(InOrder[place].Name) ? InOrder[place].Member : Find(stored.Name);
 
     private KnownMembers? Inner(Type inner) => Of(type.Options.GetTypeInfo(inner));
 
-    /// <param name="Name">As the type writes it. The stored name may differ in case.</param>
-    /// <param name="Inner">Null: its value has no members.</param>
+    /// <summary>A member that the type reads.</summary>
+    /// <param name="Name">The name as the type writes it. The stored name may differ in case.</param>
+    /// <param name="Inner">The known members of its value, or null if that value has no members.</param>
     internal readonly record struct Member(string Name, KnownMembers? Inner);
 }

@@ -41,8 +41,8 @@ public sealed record LoomChange<TKey, TValue> : ILoomResult
 
     /// <summary>The revision of the change. All changes of one transaction have the same.</summary>
     /// <remarks>
-    /// It is no position from which another process could continue: history is compacted, and revisions repeat if a cluster
-    /// goes back to older disks. A <see cref="LoomSubscription{TKey, TValue}"/> continues after a restart.
+    /// It is no position from which another process could continue: history is compacted, and revisions repeat if a
+    /// cluster goes back to older disks. A <see cref="LoomSubscription{TKey, TValue}"/> continues after a restart.
     /// </remarks>
     public required Revision Revision { get; init; }
 }

@@ -4,10 +4,11 @@ namespace Loom;
 
 /// <summary>
 /// The records of a map in the order of something in their values. Records with the same indexed value are in the order
-/// of their keys. The store changes the index together with each record, whichever caller writes or deletes it. Safe from
-/// any thread.
+/// of their keys. The store changes the index together with each record, whichever caller writes or deletes it. Safe
+/// from any thread.
 /// </summary>
-/// <typeparam name="TBy">The indexed value: any type that can be a key, DateTime or decimal. Parts of a tuple may be null.</typeparam>
+/// <typeparam name="TBy">The indexed value: any type that can be a key, and also decimal, double, float, TimeSpan or
+/// TimeOnly. Parts of a tuple may be null.</typeparam>
 /// <typeparam name="TKey">The key of the map.</typeparam>
 /// <typeparam name="TValue">The value of the map.</typeparam>
 public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TValue>
@@ -16,19 +17,21 @@ public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TVa
         : base(source, format) { }
 
     /// <summary>
-    /// Builds this index for the records that the map has, or corrects it, while others go on writing. It replaces a stored
-    /// index of the same name. A map that is registered with <c>AddMap</c> does this by itself. For any other, call it once
-    /// after you have added or changed an index. It is safe to repeat, and reads all records each time.
+    /// Builds this index for the records that the map has, or corrects it, while others go on writing. It replaces a
+    /// stored index of the same name. A map that is registered with <c>AddMap</c> does this by itself. For any other,
+    /// call it once after you have added or changed an index. It is safe to repeat, and reads all records each time.
     /// </summary>
-    /// <remarks>From its start on, a map object that lacks the index cannot write, unless a host has declared that map.</remarks>
+    /// <remarks>
+    /// From its start on, a map object that lacks the index cannot write, unless a host has declared that map.
+    /// </remarks>
     /// <returns>How many records it had to index. That is 0 if the index was right.</returns>
     /// <exception cref="UniqueViolationException">
-    /// The index is unique, and stored records share values. The exception lists all of them. The index is built all the
-    /// same: queries find them all, and no further record can take such a value.
+    /// The index is unique, and stored records share values. The exception lists all of them. The index is built all
+    /// the same: queries find them all, and no further record can take such a value.
     /// </exception>
     /// <exception cref="LoomException">
-    /// UnreadableRecord, if a record cannot be read or the selector throws for it. Correct what the message names, and call
-    /// again. IndexNotBuilt, if the index was dropped meanwhile.
+    /// UnreadableRecord, if a record cannot be read or the selector throws for it. Correct what the message names, and
+    /// call again. IndexNotBuilt, if the index was dropped meanwhile.
     /// </exception>
     public async Task<long> RebuildAsync(CancellationToken cancellationToken = default)
     {
@@ -45,7 +48,7 @@ public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TVa
             throw fault;
         }
 
-        // In a host, the old form stays while older processes use it.
+        // In a host, the previous definition of the index stays while older processes use it.
         if (!Source.Map.Indexes.IsDeclared)
         {
             await definitions

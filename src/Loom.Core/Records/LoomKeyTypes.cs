@@ -2,7 +2,9 @@ using Loom.Store.Records;
 
 namespace Loom;
 
-/// <summary>Tells Loom how to store an id of your own type as the key of a map, as a part of one, or in an index.</summary>
+/// <summary>
+/// Tells Loom how to store an id of your own type as the key of a map, as a part of one, or in an index.
+/// </summary>
 /// <remarks>
 /// Most ids need no call. Loom itself recognizes <c>Ulid</c>, and a type that holds one value, takes it in a public
 /// constructor and shows it in a public property of the same name, such as <c>record struct OrderId(Guid Value)</c>.
@@ -25,7 +27,8 @@ public static class LoomKeyTypes
     /// </param>
     /// <exception cref="ArgumentException">Loom has its own format for <typeparamref name="TId"/>.</exception>
     /// <exception cref="InvalidOperationException">
-    /// A map already uses the type without this call, or it is registered with other functions. Repeating the same call is allowed.
+    /// A map already uses the type without this call, or it is registered with other functions. Repeating the same call
+    /// is allowed.
     /// </exception>
     /// <example>
     /// <code>

@@ -8,17 +8,19 @@ namespace Loom;
 public partial class LoomMap<TKey, TValue>
 {
     /// <summary>
-    /// Declares a secondary index, by which you can find and order records. Add all of them before the first write of this
-    /// object, and 16 at most. A map that is registered with <c>AddMap</c> builds a new or changed index by itself. For any
-    /// other map that has records already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/> once.
+    /// Declares a secondary index, by which you can find and order records. Add all of them before the first write of
+    /// this object, and 16 at most. A map that is registered with <c>AddMap</c> builds a new or changed index by
+    /// itself. For any other map that has records already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/>
+    /// once.
     /// </summary>
     /// <param name="name">The name of the index, without a slash.</param>
     /// <param name="select">The indexed value. It must depend on the record alone. Null leaves the record out.</param>
     /// <param name="unique">
-    /// Whether to refuse a write that gives two records the same value (<see cref="UniqueViolationException"/>). As in SQL,
-    /// a tuple with a null in it collides with nothing.
+    /// Whether to refuse a write that gives two records the same value (<see cref="UniqueViolationException"/>). As in
+    /// SQL, a tuple with a null in it collides with nothing.
     /// </param>
-    /// <param name="source">Leave it out. The compiler passes the selector's text, by which Loom notices a change of it.</param>
+    /// <param name="source">Leave it out. The compiler passes the selector's text, by which Loom notices a change of
+    /// it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TBy"/> cannot be indexed.</exception>
     /// <example>
@@ -39,7 +41,9 @@ public partial class LoomMap<TKey, TValue>
         return Add<TBy>(name, (format, _, value) => OneValue(format, select(value)), unique, source);
     }
 
-    /// <summary>Declares an index whose selector also gets the record's key, for example to find records by its second part.</summary>
+    /// <summary>
+    /// Declares an index whose selector also gets the record's key, for example to find records by its second part.
+    /// </summary>
     /// <inheritdoc cref="AddIndex{TBy}(string, Func{TValue, TBy}, bool, string)" path="/param|/exception"/>
     public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(
         string name,
@@ -58,13 +62,16 @@ public partial class LoomMap<TKey, TValue>
     }
 
     /// <summary>
-    /// Declares an index with several values for a record, such as its tags. A query gives a record once for each of its
-    /// values in the range. The values of one record may have 60,000 bytes in all its indexes together.
+    /// Declares an index with several values for a record, such as its tags. A query gives a record once for each of
+    /// its values in the range. The values of one record may have 60,000 bytes in all its indexes together.
     /// </summary>
     /// <param name="name">The name of the index, without a slash.</param>
-    /// <param name="select">The values. They must depend on the record alone. Nulls and repetitions are left out.</param>
-    /// <param name="unique">Whether to refuse a write that gives two records a common value (<see cref="UniqueViolationException"/>).</param>
-    /// <param name="source">Leave it out. The compiler passes the selector's text, by which Loom notices a change of it.</param>
+    /// <param name="select">The values. They must depend on the record alone. Nulls and repetitions are left
+    /// out.</param>
+    /// <param name="unique">Whether to refuse a write that gives two records a common value
+    /// (<see cref="UniqueViolationException"/>).</param>
+    /// <param name="source">Leave it out. The compiler passes the selector's text, by which Loom notices a change of
+    /// it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TBy"/> cannot be indexed.</exception>
     public LoomIndex<TBy, TKey, TValue> AddListIndex<TBy>(
@@ -79,8 +86,8 @@ public partial class LoomMap<TKey, TValue>
     }
 
     /// <summary>
-    /// Deletes an index with all its entries now. From then on, writers need not have it. A running host that still declares
-    /// it builds it again, so in a deployment use <see cref="RemoveIndex"/>.
+    /// Deletes an index with all its entries now. From then on, writers need not have it. A running host that still
+    /// declares it builds it again, so in a deployment use <see cref="RemoveIndex"/>.
     /// </summary>
     /// <param name="name">The name of the index. This object need not have it.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
@@ -133,12 +140,12 @@ public partial class LoomMap<TKey, TValue>
     }
 
     /// <summary>
-    /// Says that this version of the application has given up a unique index. Call it in the constructor of a map that you
-    /// register with <c>AddMap</c>. Loom drops the index when the last server that declares it has stopped.
+    /// Says that this version of the application has given up a unique index. Call it in the constructor of a map that
+    /// you register with <c>AddMap</c>. Loom drops the index when the last server that declares it has stopped.
     /// </summary>
     /// <remarks>
-    /// Without this call, a version that lacks a unique index cannot write the map, because it may have forgotten the index by
-    /// mistake. An index that is not unique needs no call: just stop adding it.
+    /// Without this call, a version that lacks a unique index cannot write the map, because it may have forgotten the
+    /// index by mistake. An index that is not unique needs no call: just stop adding it.
     /// </remarks>
     /// <param name="name">The name that the index had.</param>
     protected void RemoveIndex(string name) => Layout.Indexes.Remove(name);

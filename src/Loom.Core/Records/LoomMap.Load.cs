@@ -7,20 +7,22 @@ namespace Loom;
 public partial class LoomMap<TKey, TValue>
 {
     /// <summary>
-    /// Inserts or replaces any number of records, for example to fill the map from another database. That is several times
-    /// as fast as a put for each. It is not atomic: the records are stored in their order, in transactions of up to 1,000.
+    /// Inserts or replaces any number of records, for example to fill the map from another database. That is several
+    /// times as fast as a put for each. It is not atomic: the records are stored in their order, in transactions of up
+    /// to 1,000.
     /// </summary>
     /// <remarks>
-    /// Each record is stored as by <see cref="PutAsync(TKey, TValue, CancellationToken)"/>, so the call is safe to repeat.
-    /// Other callers see the records as they arrive. For all or nothing, put the records in one <c>CommitAsync</c>.
+    /// Each record is stored as by <see cref="PutAsync(TKey, TValue, CancellationToken)"/>, so the call is safe to
+    /// repeat. Other callers see the records as they arrive. For all or nothing, put the records in one
+    /// <c>CommitAsync</c>.
     /// </remarks>
     /// <param name="values">The records. They are read once, and only about 1 MiB of them is held at a time.</param>
     /// <param name="keyOf">Gives the key of a record. Of two records with one key, the later one stays.</param>
     /// <param name="cancellationToken">Stops the load. The records that were sent by then stay.</param>
     /// <returns>How many records were written. All of them are durable.</returns>
     /// <exception cref="OutcomeUnknownException">
-    /// The load has stopped after it had stored some records. The message says how many, and the inner exception says why.
-    /// Any other error comes before the first record is stored.
+    /// The load has stopped after it had stored some records. The message says how many, and the inner exception says
+    /// why. Any other error comes before the first record is stored.
     /// </exception>
     /// <example>
     /// <code>

@@ -9,7 +9,8 @@ public partial class LoomMap<TKey, TValue>
     /// change a record and keep those, use <see cref="UpdateAsync"/>.
     /// </remarks>
     /// <returns>The revision of the write.</returns>
-    /// <exception cref="UniqueViolationException">Another record has one of its unique values. Nothing was applied.</exception>
+    /// <exception cref="UniqueViolationException">Another record has one of its unique values. Nothing was
+    /// applied.</exception>
     /// <exception cref="LoomException">
     /// OutdatedMap, if this object lacks a stored index. IndexNotBuilt, if it has one that still needs its build.
     /// RequestTooLarge, above 1.5 MiB by default. Conflict or Overloaded, if other writers of this key have used up
@@ -27,7 +28,9 @@ public partial class LoomMap<TKey, TValue>
         CancellationToken cancellationToken = default
     ) => writes.PutAsync(Layout.IdOf(key), value, lease, cancellationToken);
 
-    /// <summary>Inserts or replaces a record that expires, with its index entries, after its time to live (TTL).</summary>
+    /// <summary>
+    /// Inserts or replaces a record that expires, with its index entries, after its time to live (TTL).
+    /// </summary>
     /// <returns>The revision of the write.</returns>
     /// <inheritdoc cref="LoomStoreExtensions.PutAsync{T}(ILoomKeys, string, T, TimeSpan, CancellationToken)" path="/remarks"/>
     public Task<Revision> PutAsync(
@@ -38,10 +41,13 @@ public partial class LoomMap<TKey, TValue>
     ) => writes.PutAsync(Layout.IdOf(key), value, timeToLive, cancellationToken);
 
     /// <summary>Stores a record only if it still has the revision at which you read it.</summary>
-    /// <remarks>This is an update, so the record keeps its time to live, and the JSON properties that your type does not know.</remarks>
+    /// <remarks>
+    /// This is an update, so the record keeps its time to live, and the JSON properties that your type does not know.
+    /// </remarks>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="expected">The revision that <see cref="GetRecordAsync"/> gave, or <c>default</c> if the key must not exist.</param>
+    /// <param name="expected">The revision that <see cref="GetRecordAsync"/> gave, or <c>default</c> if the key must
+    /// not exist.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>The new revision; null if the record has another revision, and nothing was applied.</returns>
     /// <inheritdoc cref="PutAsync(TKey, TValue, CancellationToken)"/>
@@ -52,11 +58,15 @@ public partial class LoomMap<TKey, TValue>
         CancellationToken cancellationToken = default
     ) => writes.TryPutAsync(Layout.IdOf(key), value, expected, timeToLive: null, cancellationToken);
 
-    /// <summary>Stores a record with a new time to live (TTL), only if it still has the revision at which you read it.</summary>
+    /// <summary>
+    /// Stores a record with a new time to live (TTL), only if it still has the revision at which you read it.
+    /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="expected">The revision that <see cref="GetRecordAsync"/> gave, or <c>default</c> if the key must not exist.</param>
-    /// <param name="timeToLive">It counts from now. <see cref="Timeout.InfiniteTimeSpan"/> removes the time to live.</param>
+    /// <param name="expected">The revision that <see cref="GetRecordAsync"/> gave, or <c>default</c> if the key must
+    /// not exist.</param>
+    /// <param name="timeToLive">It counts from now. <see cref="Timeout.InfiniteTimeSpan"/> removes the time to
+    /// live.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>The new revision; null if the record has another revision, and nothing was applied.</returns>
     public Task<Revision?> PutIfUnchangedAsync(
@@ -69,7 +79,8 @@ public partial class LoomMap<TKey, TValue>
 
     /// <summary>Adds a new record. Unlike a put, it never replaces one.</summary>
     /// <returns>The revision of the write.</returns>
-    /// <exception cref="UniqueViolationException">Another record has one of its unique values. Nothing was applied.</exception>
+    /// <exception cref="UniqueViolationException">Another record has one of its unique values. Nothing was
+    /// applied.</exception>
     /// <exception cref="LoomException">RecordExists, if the map has this key. Nothing was applied.</exception>
     /// <example>
     /// <code>
@@ -80,7 +91,9 @@ public partial class LoomMap<TKey, TValue>
     public Task<Revision> InsertAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
         InsertAsync(key, value, Timeout.InfiniteTimeSpan, cancellationToken);
 
-    /// <summary>Adds a new record that expires after its time to live (TTL). Unlike a put, it never replaces one.</summary>
+    /// <summary>
+    /// Adds a new record that expires after its time to live (TTL). Unlike a put, it never replaces one.
+    /// </summary>
     /// <inheritdoc cref="InsertAsync(TKey, TValue, CancellationToken)" path="/returns|/exception"/>
     public Task<Revision> InsertAsync(
         TKey key,
@@ -90,7 +103,9 @@ public partial class LoomMap<TKey, TValue>
     ) => writes.InsertAsync(Layout.IdOf(key), value, timeToLive, cancellationToken);
 
     /// <summary>Changes a record atomically, and returns its new value. The record keeps its time to live.</summary>
-    /// <remarks>It also keeps the JSON properties that your type does not know, or the call fails with OutdatedMap.</remarks>
+    /// <remarks>
+    /// It also keeps the JSON properties that your type does not know, or the call fails with OutdatedMap.
+    /// </remarks>
     /// <param name="key">The key.</param>
     /// <param name="update">
     /// Gets the value, or the default of the type if the key is missing. Returns the new value, or null to delete the

@@ -6,18 +6,19 @@ namespace Loom;
 
 /// <summary>
 /// Typed records in the order of their keys, with indexes, like a table. Derive a class that adds the indexes in its
-/// constructor, and register it with <see cref="LoomBuilder.AddMap{TMap}"/>. Making a map costs no call to the cluster, and it
-/// needs no disposing. Safe from any thread.
+/// constructor, and register it with <see cref="LoomBuilder.AddMap{TMap}"/>. Making a map costs no call to the cluster,
+/// and it needs no disposing. Safe from any thread.
 /// </summary>
 /// <remarks>
-/// Writes are as durable and visible as those of <see cref="ILoomStore"/>, and have its errors. Each changes the record and
-/// its index entries in one revision. Every process must give a map the same serializer. A write fails with OutdatedMap if
-/// this object lacks an index that it must have. So does a read or write of a record of a higher version.
+/// Writes are as durable and visible as those of <see cref="ILoomStore"/>, and have its errors. Each changes the record
+/// and its index entries in one revision. Every process must give a map the same serializer. A write fails with
+/// OutdatedMap if this object lacks an index that it must have. So does a read or write of a record of a higher
+/// version.
 /// </remarks>
 /// <typeparam name="TKey">
-/// A string, an integer, an enum, bool, Guid, Ulid, DateOnly, DateTime, DateTimeOffset, an id of your own type that holds
-/// one of them (<see cref="LoomKeyTypes"/>), or a flat tuple of up to seven of them. Times come back as UTC, and a local
-/// DateTime is refused.
+/// A string, an integer, an enum, bool, Guid, Ulid, DateOnly, DateTime, DateTimeOffset, an id of your own type that
+/// holds one of them (<see cref="LoomKeyTypes"/>), or a flat tuple of up to seven of them. Times come back as UTC, and
+/// a local DateTime is refused.
 /// </typeparam>
 /// <typeparam name="TValue">What the serializer can write and read. A value is never null.</typeparam>
 public partial class LoomMap<
@@ -31,13 +32,16 @@ public partial class LoomMap<
     private readonly Writer writer;
     private readonly MapWriter<TKey, TValue> writes;
 
-    /// <summary>A map whose values are JSON (<see cref="ILoomStore.JsonOptions"/>).</summary>
+    /// <summary>Creates a map whose values are JSON (<see cref="ILoomStore.JsonOptions"/>).</summary>
     /// <inheritdoc cref="LoomMap{TKey, TValue}(ILoomStore, string, ILoomSerializer{TValue}, LoomMapOptions)"/>
     public LoomMap(ILoomStore store, string name, LoomMapOptions? options = null)
         : this(store!, name, StoreJson.Of<TValue>(store?.JsonOptions), options) { }
 
-    /// <summary>A map with a serializer of your choice, such as <see cref="LoomSerializer.MessagePack{T}"/>.</summary>
-    /// <exception cref="ArgumentException">A part of the name between slashes is empty, r or i, or begins with a dot.</exception>
+    /// <summary>
+    /// Creates a map with a serializer of your choice, such as <see cref="LoomSerializer.MessagePack{T}"/>.
+    /// </summary>
+    /// <exception cref="ArgumentException">A part of the name between slashes is empty, r or i, or begins with a
+    /// dot.</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TKey"/> cannot be a key.</exception>
     public LoomMap(ILoomStore store, string name, ILoomSerializer<TValue> serializer, LoomMapOptions? options = null)
         : this(Writer.Of(store), Describe(name, serializer, options ?? new LoomMapOptions())) { }
@@ -63,16 +67,22 @@ public partial class LoomMap<
     ILoomStore ILoomMap.Store => Store;
 
     /// <summary>
-    /// The same map with the same indexes, whose writes stand under a fence. They throw
-    /// <see cref="FenceLostException"/> and change nothing once the lock is lost.
+    /// Returns the same map with the same indexes, but with fenced writes. Once the lock is lost, they throw
+    /// <see cref="FenceLostException"/> and change nothing.
     /// </summary>
-    /// <remarks>A transaction that writes such a map must stand under the same fence: call <c>CommitAsync</c> on the fence.</remarks>
+    /// <remarks>
+    /// A transaction that writes such a map must have the same fence, so call <c>CommitAsync</c> on the fence.
+    /// </remarks>
     /// <param name="fence">For example <see cref="LockHandle.Fenced"/>.</param>
     public LoomMap<TKey, TValue> WithFence(FencedStore fence) => new(Writer.Of(fence), Layout);
 
-    /// <summary>Reads a value from the replica in this process, without a network call. The value may be stale.</summary>
+    /// <summary>
+    /// Reads a value from the replica in this process, without a network call. The value may be stale.
+    /// </summary>
     /// <returns>The value, or the default of the type if the map has no such key.</returns>
-    /// <remarks>A client has no replica, so there it throws <see cref="InvalidOperationException"/>. Use <c>GetAsync</c>.</remarks>
+    /// <remarks>
+    /// A client has no replica, so there it throws <see cref="InvalidOperationException"/>. Use <c>GetAsync</c>.
+    /// </remarks>
     /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
     public TValue? Get(TKey key)
     {
@@ -89,13 +99,17 @@ public partial class LoomMap<
         return RecordOf(key, id, Source.Reader.GetNow(Layout.KeyOf(id)));
     }
 
-    /// <summary>Reads a value. The read is linearizable, so it sees every write that any process had acknowledged.</summary>
+    /// <summary>
+    /// Reads a value. The read is linearizable, so it sees every write that any process had acknowledged.
+    /// </summary>
     /// <returns>The value, or the default of the type if the map has no such key.</returns>
     /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
     public ValueTask<TValue?> GetAsync(TKey key, CancellationToken cancellationToken = default) =>
         GetAsync(key, ReadConsistency.Linearizable, cancellationToken);
 
-    /// <summary>Returns whether the map has a record with this key. The read is linearizable, and fetches no value.</summary>
+    /// <summary>
+    /// Returns whether the map has a record with this key. The read is linearizable, and fetches no value.
+    /// </summary>
     public ValueTask<bool> ContainsKeyAsync(TKey key, CancellationToken cancellationToken = default) =>
         PlainRecords.ExistsAsync(Store, Layout.KeyOf(Layout.IdOf(key)), cancellationToken);
 
@@ -133,7 +147,10 @@ public partial class LoomMap<
         return pair is null ? default : Layout.ReadValue(id, pair);
     }
 
-    /// <summary>Reads several values at one revision. The read is linearizable. Through a client it is one request for 1,000 keys.</summary>
+    /// <summary>
+    /// Reads several values at one revision. The read is linearizable. Through a client it is one request for 1,000
+    /// keys.
+    /// </summary>
     /// <returns>The values by their keys. A key that the map lacks is left out.</returns>
     /// <exception cref="LoomException">UnreadableRecord: a value is not of this type.</exception>
     /// <example>
@@ -162,7 +179,11 @@ public partial class LoomMap<
             RangeResult[] read = await reader
                 .RangesAsync(queries, consistency, cancellationToken)
                 .ConfigureAwait(false);
-            at = at.Number > 0 ? at : read[0].Revision;
+            if (at.Number == 0)
+            {
+                at = read[0].Revision;
+            }
+
             consistency = ReadConsistency.AtLeast(at);
             for (int i = 0; i < some.Length; i++)
             {
@@ -184,7 +205,8 @@ public partial class LoomMap<
     /// <summary>
     /// Streams the changes of all records, in order, with the promises and errors of
     /// <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/>. A value of another type ends the watch with
-    /// UnreadableRecord. If its record has been corrected or deleted since, the watch skips it and delivers that change.
+    /// UnreadableRecord. If its record has been corrected or deleted since, the watch skips it and delivers that
+    /// change.
     /// </summary>
     /// <param name="from">The first revision to deliver. By default the watch begins with the next change.</param>
     /// <param name="cancellationToken">Ends the watch.</param>

@@ -2,12 +2,15 @@ using Loom.Store.Records;
 
 namespace Loom;
 
-/// <summary>Settings of a <see cref="LoomMap{TKey, TValue}"/>. The map copies them. Processes may differ in them.</summary>
+/// <summary>
+/// Settings of a <see cref="LoomMap{TKey, TValue}"/>. The map copies them. Processes may differ in them.
+/// </summary>
 public sealed class LoomMapOptions
 {
     /// <summary>
-    /// How long a write may wait behind other callers and try again after conflicts, and how long a call of a declared map waits for the build of an index. Default 30 s; more than 0, at most
-    /// a day. It never ends an attempt that is under way.
+    /// How long a write may wait behind other callers and retry after conflicts, and how long a call of a declared map
+    /// waits for the build of an index. The default is 30 s. It must be more than 0 and at most a day. It never ends an
+    /// attempt that is under way.
     /// </summary>
     public TimeSpan ContentionTimeout { get; set; } = CommitLoop.DefaultTimeout;
 

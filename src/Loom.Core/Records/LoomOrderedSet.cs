@@ -36,22 +36,32 @@ public abstract class LoomOrderedSet<TBy, TKey, TValue>
     /// <summary>Selects the records whose key, or indexed value, comes after <paramref name="value"/>.</summary>
     public LoomQuery<TKey, TValue> GreaterThan(TBy value) => Query(Whole with { Start = PlaceAfter(value) });
 
-    /// <summary>Selects the records whose key, or indexed value, is <paramref name="value"/> or comes after it.</summary>
+    /// <summary>
+    /// Selects the records whose key, or indexed value, is <paramref name="value"/> or comes after it.
+    /// </summary>
     public LoomQuery<TKey, TValue> GreaterThanOrEqualTo(TBy value) => Query(Whole with { Start = Place(value) });
 
     /// <summary>Selects the records whose key, or indexed value, comes before <paramref name="value"/>.</summary>
     public LoomQuery<TKey, TValue> LessThan(TBy value) => Query(Whole with { End = Place(value) });
 
-    /// <summary>Selects the records whose key, or indexed value, is <paramref name="value"/> or comes before it.</summary>
+    /// <summary>
+    /// Selects the records whose key, or indexed value, is <paramref name="value"/> or comes before it.
+    /// </summary>
     public LoomQuery<TKey, TValue> LessThanOrEqualTo(TBy value) => Query(Whole with { End = PlaceAfter(value) });
 
-    /// <summary>Selects the records from <paramref name="first"/> up to, but not including, <paramref name="end"/>.</summary>
+    /// <summary>
+    /// Selects the records from <paramref name="first"/> up to, but not including, <paramref name="end"/>.
+    /// </summary>
     public LoomQuery<TKey, TValue> InRange(TBy first, TBy end) => Query(new KeyRange(Place(first), Place(end)));
 
-    /// <summary>Selects the records from <paramref name="first"/> through <paramref name="last"/>, both included, as in SQL.</summary>
+    /// <summary>
+    /// Selects the records from <paramref name="first"/> through <paramref name="last"/>, both included, as in SQL.
+    /// </summary>
     public LoomQuery<TKey, TValue> Between(TBy first, TBy last) => Query(new KeyRange(Place(first), PlaceAfter(last)));
 
-    /// <summary>Selects the records whose tuple begins with these whole parts: <c>WithLeadingParts("ann")</c> for ("ann", 7).</summary>
+    /// <summary>
+    /// Selects the records whose tuple begins with these whole parts: <c>WithLeadingParts("ann")</c> for ("ann", 7).
+    /// </summary>
     /// <exception cref="ArgumentException">A part has another type than the tuple has there.</exception>
     public LoomQuery<TKey, TValue> WithLeadingParts(params object?[] parts) => Exactly(format.WriteFirst(parts));
 
@@ -68,9 +78,10 @@ public abstract class LoomOrderedSet<TBy, TKey, TValue>
                 $"{typeof(TBy).Name} does not begin with a string, so it has no prefix. Use Between or WithLeadingParts."
             );
 
+    /// <summary>Returns the first key that a record or an index entry with this value can have.</summary>
     private byte[] Place(TBy value) => KeyText.Bytes(Source.Prefix + format.Write(value));
 
-    /// <summary>The first key behind all entries with this value.</summary>
+    /// <summary>Returns the first key after all records or index entries with this value.</summary>
     private byte[] PlaceAfter(TBy value) =>
         KeyText.Bytes(Source.Prefix + format.Write(value) + KeyFormat.AfterSeparator);
 

@@ -6,13 +6,14 @@ namespace Loom;
 
 /// <summary>
 /// A range of the records of a map, in the order of its keys or of an index. A query never changes, and is safe from
-/// any thread. Each call reads one revision of this replica, and is linearizable unless <see cref="WithConsistency"/> says less.
+/// any thread. Each call reads one revision of this replica, and is linearizable unless <see cref="WithConsistency"/>
+/// says less.
 /// </summary>
 /// <remarks>
 /// Errors: <see cref="LoomErrorCode.Compacted"/> if the revision is compacted before the call or the last page ends:
 /// begin again. <see cref="LoomErrorCode.UnreadableRecord"/> names a record of another type, and
-/// <see cref="LoomErrorCode.OutdatedMap"/> one of a higher version. <see cref="LoomErrorCode.IndexNotBuilt"/>: the index
-/// is new or has changed, and its build has not ended.
+/// <see cref="LoomErrorCode.OutdatedMap"/> one of a higher version. <see cref="LoomErrorCode.IndexNotBuilt"/>: the
+/// index is new or has changed, and its build has not ended.
 /// </remarks>
 /// <example>
 /// <code>
@@ -35,12 +36,13 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
 
     internal LoomQuery(Selection<TKey, TValue> selection) => this.selection = selection;
 
-    /// <summary>The same records, last first. That costs as much as the ascending order.</summary>
+    /// <summary>Returns the same query in reverse order. That costs as much as the ascending order.</summary>
     public LoomQuery<TKey, TValue> Descending() => new(selection with { IsDescending = true });
 
     /// <summary>
-    /// Keeps only the records whose value passes a test. Pages, counts, sums and deletes all come after it, so a page is full
-    /// although records were left out. The test runs in your process on each record of the range, so narrow that first.
+    /// Keeps only the records whose value passes a test. Pages, counts, sums and deletes all come after it, so a page
+    /// is full although records were left out. The test runs in your process on each record of the range, so narrow
+    /// that first.
     /// </summary>
     /// <example>
     /// <code>
@@ -65,8 +67,8 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         new(selection with { Consistency = consistency });
 
     /// <summary>
-    /// The same query at a revision, so that several calls see the same state. A call waits until this replica has the
-    /// revision. <see cref="ILoomStore.ReadBarrierAsync"/> gives the newest one.
+    /// Returns the same query at a fixed revision, so that several calls see the same state. A call waits until this
+    /// replica has the revision. <see cref="ILoomStore.ReadBarrierAsync"/> returns the newest one.
     /// </summary>
     public LoomQuery<TKey, TValue> AtRevision(Revision revision)
     {
@@ -97,10 +99,13 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     /// <summary>Reads one page of records. All pages that follow from its cursor show the same revision.</summary>
     /// <remarks>
     /// In a transaction, they all see the writes that were made before the first page, and no later ones. A cursor from
-    /// outside of that transaction gives only the place: the page then has the present records, which the commit protects.
+    /// outside of that transaction gives only the place: the page then has the present records, which the commit
+    /// protects.
     /// </remarks>
-    /// <param name="limit">The maximum number of records, from 1 to 10,000. A page also ends when its values have reached 32 MiB.</param>
-    /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.NextCursor"/> of the page before, or null for the first page.</param>
+    /// <param name="limit">The maximum number of records, from 1 to 10,000. A page also ends when its values have
+    /// reached 32 MiB.</param>
+    /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.NextCursor"/> of the page before, or null for the first
+    /// page.</param>
     /// <param name="cancellationToken">Stops the call.</param>
     /// <exception cref="ArgumentException">The cursor is damaged, or lies outside this query.</exception>
     public async ValueTask<LoomPage<TKey, TValue>> ToPageAsync(
@@ -118,7 +123,10 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
             rest = rest with { Range = Scan.Behind(rest.Range, before.Key, rest.IsDescending) };
 
             // A commit protects only what was read at its own revision. Older values would be written over newer ones.
-            rest = rest.Reader.Transaction is null ? rest with { At = before.Revision } : rest;
+            if (rest.Reader.Transaction is null)
+            {
+                rest = rest with { At = before.Revision };
+            }
         }
 
         using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>
@@ -143,20 +151,23 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         return new(records, run.Revision, next);
     }
 
-    /// <summary>Counts the records. It reads their values only for <see cref="Where"/>. On an index it counts the entries.</summary>
+    /// <summary>
+    /// Counts the records. It reads their values only for <see cref="Where"/>. On an index it counts the entries.
+    /// </summary>
     public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
         QueryRun<TKey, TValue>.CountAsync(selection, cancellationToken);
 
     /// <summary>
-    /// Deletes all records of the query with their index entries, in one transaction. Inside a transaction's function, call
-    /// it on <c>t.Query(…)</c>.
+    /// Deletes all records of the query with their index entries, in one transaction. Inside a transaction's function,
+    /// call it on <c>t.Query(…)</c>.
     /// </summary>
     /// <remarks>
-    /// A range of keys may have a million records. With an index or a filter, each key is part of the request, and 1.5 MiB
-    /// hold about 25,000 of them.
+    /// A range of keys may have a million records. With an index or a filter, each key is part of the request, and 1.5
+    /// MiB hold about 25,000 of them.
     /// </remarks>
     /// <returns>How many records were deleted.</returns>
-    /// <exception cref="LoomException">RequestTooLarge or TooManyOperations. Nothing was applied, so delete smaller ranges.</exception>
+    /// <exception cref="LoomException">RequestTooLarge or TooManyOperations. Nothing was applied, so delete smaller
+    /// ranges.</exception>
     /// <example>
     /// <code>
     /// LoomMap&lt;(long Article, int Number), string&gt; comments = store.Map&lt;(long, int), string&gt;("comments");
@@ -166,7 +177,10 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     public Task<long> DeleteAsync(CancellationToken cancellationToken = default) =>
         QueryDelete.RunAsync(selection, cancellationToken);
 
-    /// <summary>The sum over all records; zero if there are none. It reads every value.</summary>
+    /// <summary>
+    /// Returns the sum of what <paramref name="select"/> returns for all records, or zero if there are none. It reads
+    /// every value.
+    /// </summary>
     /// <exception cref="OverflowException">The sum does not fit into <typeparamref name="TNumber"/>.</exception>
     public ValueTask<TNumber> SumAsync<TNumber>(
         Func<TValue, TNumber> select,
@@ -178,20 +192,27 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         return FoldAsync(TNumber.Zero, (sum, value) => checked(sum + select(value)), cancellationToken);
     }
 
-    /// <summary>The largest result over all records; null if there are none. It reads every value.</summary>
+    /// <summary>
+    /// Returns the largest result of <paramref name="select"/> over all records, or null if there are none. It reads
+    /// every value.
+    /// </summary>
     public ValueTask<TResult?> MaxAsync<TResult>(
         Func<TValue, TResult> select,
         CancellationToken cancellationToken = default
     )
         where TResult : struct, IComparable<TResult> => BestAsync(select, 1, cancellationToken);
 
-    /// <summary>The smallest result over all records; null if there are none. It reads every value.</summary>
+    /// <summary>
+    /// Returns the smallest result of <paramref name="select"/> over all records, or null if there are none. It reads
+    /// every value.
+    /// </summary>
     public ValueTask<TResult?> MinAsync<TResult>(
         Func<TValue, TResult> select,
         CancellationToken cancellationToken = default
     )
         where TResult : struct, IComparable<TResult> => BestAsync(select, -1, cancellationToken);
 
+    /// <summary>Returns the same query with another reader, such as that of a transaction.</summary>
     internal LoomQuery<TKey, TValue> Through(Reader reader) => new(selection with { Reader = reader });
 
     private ValueTask<TResult?> BestAsync<TResult>(Func<TValue, TResult> select, int sign, CancellationToken ct)

@@ -8,8 +8,8 @@ namespace Loom;
 /// <summary>The serializers that come with Loom. A <see cref="LoomMap{TKey, TValue}"/> takes one of them.</summary>
 /// <remarks>
 /// What is put is what comes back: they refuse a value whose fields would differ after a read. The
-/// <see cref="NotSupportedException"/> names the member, and nothing is applied. In an update, JSON keeps the stored members that the type does
-/// not know. MessagePack refuses such an update (OutdatedMap).
+/// <see cref="NotSupportedException"/> names the member, and nothing is applied. In an update, JSON keeps the stored
+/// members that the type does not know. MessagePack refuses such an update (OutdatedMap).
 /// </remarks>
 public static class LoomSerializer
 {
@@ -17,17 +17,19 @@ public static class LoomSerializer
         "This call uses reflection. In a trimmed or native program, use a JsonSerializerContext.";
 
     /// <summary>
-    /// System.Text.Json that stores the state of an object as EF Core does: all its fields, also private ones, each under
-    /// the name of its property. A read sets those fields, and runs no constructor that has parameters. Members with
-    /// <c>[JsonIgnore]</c> or <c>[NotMapped]</c> are left out, and enums are stored by name. A <c>byte[]</c> or
-    /// <c>ReadOnlyMemory&lt;byte&gt;</c> is stored as it is. A store without JSON options uses this one.
+    /// Returns a System.Text.Json serializer that stores the state of an object as EF Core does: all its fields, also
+    /// private ones, each under the name of its property. A read sets those fields, and runs no constructor that has
+    /// parameters. Members with <c>[JsonIgnore]</c> or <c>[NotMapped]</c> are left out, and enums are stored by name. A
+    /// <c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c> is stored as it is. A store without JSON options uses this
+    /// one.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> Json<T>() => StoreJson.Of<T>(null);
 
     /// <summary>
-    /// System.Text.Json with your options, such as converters and a naming policy. They become read-only. Unless they
-    /// have a context or a resolver of your own, objects are stored by their fields, as by <see cref="Json{T}()"/>.
+    /// Returns a System.Text.Json serializer with your options, such as converters and a naming policy. They become
+    /// read-only. Unless they have a context or a resolver of your own, objects are stored by their fields, as by
+    /// <see cref="Json{T}()"/>.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> Json<T>(JsonSerializerOptions options)
@@ -36,7 +38,10 @@ public static class LoomSerializer
         return StoreJson.Of<T>(options);
     }
 
-    /// <summary>System.Text.Json without reflection, for trimmed and native programs. It stores only public members.</summary>
+    /// <summary>
+    /// Returns a System.Text.Json serializer without reflection, for trimmed and native programs. It stores only public
+    /// members.
+    /// </summary>
     /// <param name="type">A property of your <c>JsonSerializerContext</c>.</param>
     /// <exception cref="NotSupportedException">
     /// The context would read a record wrongly: an <c>init</c> property has a default, or a setter is not public.
@@ -48,8 +53,8 @@ public static class LoomSerializer
     }
 
     /// <summary>
-    /// MessagePack. The type must be public. It needs no attributes; those of MessagePack 2 count if it has them.
-    /// For other options, implement <see cref="ILoomSerializer{T}"/>.
+    /// Returns a MessagePack serializer. The type must be public. It needs no attributes, but those of MessagePack 2
+    /// count if it has them. For other options, implement <see cref="ILoomSerializer{T}"/>.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> MessagePack<T>() =>

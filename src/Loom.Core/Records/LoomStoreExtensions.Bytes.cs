@@ -7,8 +7,8 @@ namespace Loom;
 public static partial class LoomStoreExtensions
 {
     /// <summary>
-    /// Reads a key with its bytes and revisions. The read is linearizable, so it sees every acknowledged write. For a typed
-    /// value, call <c>GetAsync&lt;T&gt;</c>.
+    /// Reads a key with its bytes and revisions. The read is linearizable, so it sees every acknowledged write. For a
+    /// typed value, call <c>GetAsync&lt;T&gt;</c>.
     /// </summary>
     /// <returns>The key and its value, or null if the key does not exist.</returns>
     public static ValueTask<KeyValue?> GetAsync(
@@ -35,7 +35,10 @@ public static partial class LoomStoreExtensions
     /// <inheritdoc cref="ILoomLocalStore.Get"/>
     public static KeyValue? Get(this ILoomLocalStore store, string key) => Checked(store).Get(KeyText.Bytes(key));
 
-    /// <summary>Reads the keys of a range, such as <c>KeyRange.Prefix("config/")</c>, with their bytes. The read is linearizable.</summary>
+    /// <summary>
+    /// Reads the keys of a range, such as <c>KeyRange.Prefix("config/")</c>, with their bytes. The read is
+    /// linearizable.
+    /// </summary>
     public static ValueTask<RangeResult> RangeAsync(
         this ILoomKeys store,
         RangeQuery query,

@@ -7,15 +7,18 @@ namespace Loom;
 public static partial class LoomStoreExtensions
 {
     /// <summary>
-    /// Reads a typed value from the replica in this process, in about a microsecond. The replica may not have the newest
-    /// writes of other processes yet. If you need those, call <c>GetAsync&lt;T&gt;</c>.
+    /// Reads a typed value from the replica in this process, in about a microsecond. The replica may not have the
+    /// newest writes of other processes yet. If you need those, call <c>GetAsync&lt;T&gt;</c>.
     /// </summary>
-    /// <returns>The value, or the default of the type if the key does not exist. Ask for <c>int?</c> to tell that from 0.</returns>
+    /// <returns>The value, or the default of the type if the key does not exist. Ask for <c>int?</c> to tell that from
+    /// 0.</returns>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>
     public static T? Get<T>(this ILoomLocalStore store, string key) =>
         PlainRecords.Get(store, key, ValuesOf<T>(store), out _);
 
-    /// <summary>Reads a typed value with its revision from the replica in this process. The value may be stale.</summary>
+    /// <summary>
+    /// Reads a typed value with its revision from the replica in this process. The value may be stale.
+    /// </summary>
     /// <returns>The record, or null if the key does not exist.</returns>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>
     public static LoomRecord<string, T>? GetRecord<T>(this ILoomLocalStore store, string key)
@@ -24,8 +27,11 @@ public static partial class LoomStoreExtensions
         return revision == default ? null : new LoomRecord<string, T>(key, value!, revision);
     }
 
-    /// <summary>Reads a typed value. The read is linearizable, so it sees every write that any process had acknowledged.</summary>
-    /// <returns>The value, or the default of the type if the key does not exist. Ask for <c>int?</c> to tell that from 0.</returns>
+    /// <summary>
+    /// Reads a typed value. The read is linearizable, so it sees every write that any process had acknowledged.
+    /// </summary>
+    /// <returns>The value, or the default of the type if the key does not exist. Ask for <c>int?</c> to tell that from
+    /// 0.</returns>
     /// <example>
     /// <code>
     /// int limit = await store.GetAsync&lt;int?&gt;("limits/read") ?? 100;
@@ -65,11 +71,12 @@ public static partial class LoomStoreExtensions
     ) => PlainRecords.ExistsAsync(Checked(store), KeyText.Bytes(key), cancellationToken);
 
     /// <summary>
-    /// Reads the typed values of all keys that begin with a prefix, in the order of the keys. The read is linearizable and
-    /// sees one revision. It holds about 8 MiB at a time, so the prefix may have any number of keys.
+    /// Reads the typed values of all keys that begin with a prefix, in the order of the keys. The read is linearizable
+    /// and sees one revision. It holds about 8 MiB at a time, so the prefix may have any number of keys.
     /// </summary>
     /// <exception cref="LoomException">
-    /// UnreadableRecord, if a value is not of this type. Compacted, if the revision is compacted before the last key is read.
+    /// UnreadableRecord, if a value is not of this type. Compacted, if the revision is compacted before the last key is
+    /// read.
     /// </exception>
     /// <example>
     /// <code>
@@ -87,8 +94,9 @@ public static partial class LoomStoreExtensions
         PlainRecords.ListAsync(Checked(store).Unfenced, KeyRange.Prefix(prefix), ValuesOf<T>(store), cancellationToken);
 
     /// <summary>
-    /// Streams the typed changes of a range of keys, each once and in order. It begins at <paramref name="from"/>, or by
-    /// default with the next change. <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/> says how a watch ends.
+    /// Streams the typed changes of a range of keys, each once and in order. It begins at <paramref name="from"/>, or
+    /// by default with the next change. <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/> says how a
+    /// watch ends.
     /// </summary>
     /// <example>
     /// <code>
@@ -106,7 +114,10 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => Watch(ValuesOf<T>(store)).Open(Checked(store).Unfenced, range, from, cancellationToken);
 
-    /// <summary>Streams the typed changes of one key, from a revision on. For a prefix, pass <see cref="KeyRange.Prefix(string)"/>.</summary>
+    /// <summary>
+    /// Streams the typed changes of one key, from a revision on. For a prefix, pass
+    /// <see cref="KeyRange.Prefix(string)"/>.
+    /// </summary>
     /// <inheritdoc cref="WatchAsync{T}(ILoomStore, KeyRange, Revision, CancellationToken)"/>
     public static IAsyncEnumerable<LoomChange<string, T>> WatchAsync<T>(
         this ILoomStore store,

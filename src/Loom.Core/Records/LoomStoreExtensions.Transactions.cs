@@ -8,26 +8,29 @@ namespace Loom;
 public static partial class LoomStoreExtensions
 {
     /// <summary>
-    /// Runs a function as one transaction: all its writes are applied together, and only if nothing that it has read has
-    /// changed meanwhile. Otherwise the function runs again (optimistic concurrency). So transactions are strictly
+    /// Runs a function as one transaction: all its writes are applied together, and only if nothing that it has read
+    /// has changed meanwhile. Otherwise the function runs again (optimistic concurrency). So transactions are strictly
     /// serializable.
     /// </summary>
     /// <remarks>
     /// <para>The function may run several times, so it must have no effects outside the transaction. At most one run is
     /// applied. If it throws, nothing is applied and you get its exception.</para>
-    /// <para>A read of the same store inside the function, such as <c>map.GetAsync</c>, is part of the transaction. A write
-    /// that bypasses the transaction, such as <c>map.PutAsync</c>, throws <see cref="InvalidOperationException"/>.</para>
-    /// <para>Calls of this process that change the same key run one after the other, and share a round trip to the cluster.
-    /// Each keeps its own revision, result and error. A slow function holds up the calls behind it.</para>
+    /// <para>A read of the same store inside the function, such as <c>map.GetAsync</c>, is part of the transaction. A
+    /// write that bypasses the transaction, such as <c>map.PutAsync</c>, throws
+    /// <see cref="InvalidOperationException"/>.</para>
+    /// <para>Calls of this process that change the same key run one after the other, and share a round trip to the
+    /// cluster. Each keeps its own revision, result and error. A slow function holds up the calls behind it.</para>
     /// </remarks>
     /// <param name="store">The store, or the <see cref="FencedStore"/> of a lock.</param>
     /// <param name="body">Reads and writes through the transaction that it gets.</param>
     /// <param name="cancellationToken">Stops the waiting, not a commit that was sent.</param>
     /// <returns>The revision of the store after the commit.</returns>
-    /// <exception cref="OutcomeUnknownException">No response came. The transaction is applied once or not at all.</exception>
+    /// <exception cref="OutcomeUnknownException">No response came. The transaction is applied once or not at
+    /// all.</exception>
     /// <exception cref="LoomException">
-    /// Conflict, if other processes came first for 30 s. Overloaded, if the call has waited 30 s behind other callers of
-    /// its keys. TooManyOperations, if the function has read more than 10,000 separate keys. Nothing was applied in these cases.
+    /// Conflict, if other processes came first for 30 s. Overloaded, if the call has waited 30 s behind other callers
+    /// of its keys. TooManyOperations, if the function has read more than 10,000 separate keys. Nothing was applied in
+    /// these cases.
     /// </exception>
     /// <example>
     /// <code>
@@ -117,9 +120,9 @@ public static partial class LoomStoreExtensions
     }
 
     /// <summary>
-    /// Builds and sends one transaction in etcd's form: conditions, and the operations for when they hold and for when they
-    /// do not. It is not retried, so check <see cref="TransactionResult.Succeeded"/>. To read values and then decide what
-    /// to write, use <c>CommitAsync</c>.
+    /// Builds and sends one transaction in etcd's form: conditions, and the operations for when they hold and for when
+    /// they do not. It is not retried, so check <see cref="TransactionResult.Succeeded"/>. To read values and then
+    /// decide what to write, use <c>CommitAsync</c>.
     /// </summary>
     /// <example>
     /// <code>

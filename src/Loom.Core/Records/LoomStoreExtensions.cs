@@ -15,11 +15,15 @@ namespace Loom;
 public static partial class LoomStoreExtensions
 {
     /// <summary>
-    /// Returns a map: a named collection of typed records in the order of their keys, like a table. It can have secondary
-    /// indexes. The call reads and writes nothing.
+    /// Returns a map: a named collection of typed records in the order of their keys, like a table. It can have
+    /// secondary indexes. The call reads and writes nothing.
     /// </summary>
-    /// <remarks>Each call creates a new object, and indexes belong to that object. So create a map once, and keep it. In a host, use <see cref="LoomBuilder.AddMap{TMap}"/> instead.</remarks>
-    /// <exception cref="ArgumentException">A part of the name between slashes is empty, "r" or "i".</exception>
+    /// <remarks>
+    /// Each call creates a new object, and indexes belong to that object. So create a map once, and keep it. In a host,
+    /// use <see cref="LoomBuilder.AddMap{TMap}"/> instead.
+    /// </remarks>
+    /// <exception cref="ArgumentException">A part of the name between slashes is empty, "r" or "i", or starts with a
+    /// dot.</exception>
     /// <exception cref="NotSupportedException"><typeparamref name="TKey"/> cannot be a key.</exception>
     /// <example>
     /// <code>
@@ -36,11 +40,12 @@ public static partial class LoomStoreExtensions
 
     /// <summary>Stores a value under a key, where it stays until it is deleted or replaced.</summary>
     /// <remarks>
-    /// A put replaces the whole value, with its time to live and any JSON properties that your type does not know. To change
-    /// a value and keep those, use <c>UpdateAsync</c>.
+    /// A put replaces the whole value, with its time to live and any JSON properties that your type does not know. To
+    /// change a value and keep those, use <c>UpdateAsync</c>.
     /// </remarks>
     /// <returns>The revision of the write.</returns>
-    /// <exception cref="ArgumentException">The value is null, a task, or a result of Loom such as a <see cref="KeyValue"/>.</exception>
+    /// <exception cref="ArgumentException">The value is null, a task, or a result of Loom such as a
+    /// <see cref="KeyValue"/>.</exception>
     /// <exception cref="LoomException">RequestTooLarge, above 1.5 MiB by default.</exception>
     /// <example>
     /// <code>
@@ -57,7 +62,8 @@ public static partial class LoomStoreExtensions
 
     /// <summary>Stores a value that is deleted when a lease ends (<see cref="ILoomStore.Leases"/>).</summary>
     /// <returns>The revision of the write.</returns>
-    /// <exception cref="LoomException">LeaseNotFound, if the lease has ended. RequestTooLarge, above 1.5 MiB by default.</exception>
+    /// <exception cref="LoomException">LeaseNotFound, if the lease has ended. RequestTooLarge, above 1.5 MiB by
+    /// default.</exception>
     public static Task<Revision> PutAsync<T>(
         this ILoomKeys store,
         string key,
@@ -72,11 +78,12 @@ public static partial class LoomStoreExtensions
 
     /// <summary>Stores a value that expires: it is deleted after its time to live (TTL).</summary>
     /// <remarks>
-    /// <para>A key never expires early, but it does expire late: a TTL of 100 seconds lasts 110 to 113 seconds. Loom adds
-    /// 10 % in case the leader's clock runs fast. It adds a little more because keys that expire at about the same time
-    /// share one lease, which you must not revoke or renew. Nothing expires while the cluster has no leader.</para>
-    /// <para>If the exact moment matters, as for a login token, store the expiry time in the value and check it when you
-    /// read.</para>
+    /// <para>A key never expires early, but it does expire late: a TTL of 100 seconds lasts 110 to 113 seconds. Loom
+    /// adds 10 % in case the leader's clock runs fast. It adds a little more because keys that expire at about the same
+    /// time share one lease, which you must not revoke or renew. Nothing expires while the cluster has no
+    /// leader.</para>
+    /// <para>If the exact moment matters, as for a login token, store the expiry time in the value and check it when
+    /// you read.</para>
     /// </remarks>
     /// <returns>The revision of the write.</returns>
     /// <example>
@@ -104,22 +111,23 @@ public static partial class LoomStoreExtensions
     /// changed meanwhile. Otherwise it retries. The key keeps its time to live.
     /// </summary>
     /// <remarks>
-    /// Updates of one key that wait in this process share a round trip to the cluster. Each function gets the result of the
-    /// one before it, and each update has its own revision. The value keeps the JSON properties that your type does not know.
-    /// Where it cannot, the call fails with OutdatedMap.
+    /// Updates of one key that wait in this process share a round trip to the cluster. Each function gets the result of
+    /// the one before it, and each update has its own revision. The value keeps the JSON properties that your type does
+    /// not know. Where it cannot, the call fails with OutdatedMap.
     /// </remarks>
     /// <param name="store">The store, or the <see cref="FencedStore"/> of a lock.</param>
     /// <param name="key">The key.</param>
     /// <param name="update">
-    /// Gets the value, or the default of the type if the key does not exist. Returns the new value, or null to delete the
-    /// key. It may run several times, so it must have no other effects. If it throws, nothing is applied.
+    /// Gets the value, or the default of the type if the key does not exist. Returns the new value, or null to delete
+    /// the key. It may run several times, so it must have no other effects. If it throws, nothing is applied.
     /// </param>
     /// <param name="cancellationToken">Stops the waiting, not a write that was sent.</param>
     /// <returns>The new value.</returns>
-    /// <exception cref="OutcomeUnknownException">No response came. The change is applied once or not at all, so read the key.</exception>
+    /// <exception cref="OutcomeUnknownException">No response came. The change is applied once or not at all, so read
+    /// the key.</exception>
     /// <exception cref="LoomException">
-    /// Overloaded, if 10,000 callers wait for this key or this one has waited 30 s. Conflict, if other writers came first
-    /// for 30 s. UnreadableRecord, if the stored value is not of this type. Nothing was applied in these cases.
+    /// Overloaded, if 10,000 callers wait for this key or this one has waited 30 s. Conflict, if other writers came
+    /// first for 30 s. UnreadableRecord, if the stored value is not of this type. Nothing was applied in these cases.
     /// </exception>
     /// <example>
     /// <code>
@@ -133,7 +141,9 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, ValuesOf<T>(store), cancellationToken);
 
-    /// <summary>Adds to a counter atomically. A key that does not exist counts as 0, and the key keeps its time to live.</summary>
+    /// <summary>
+    /// Adds to a counter atomically. A key that does not exist counts as 0, and the key keeps its time to live.
+    /// </summary>
     /// <remarks>
     /// The store adds when it applies the write, so increments never conflict. The value is decimal text, which
     /// <c>GetAsync&lt;long&gt;</c> reads.
@@ -144,8 +154,10 @@ public static partial class LoomStoreExtensions
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>The new value of the counter.</returns>
     /// <exception cref="OutcomeUnknownException">No response came. The amount is added once or not at all.</exception>
-    /// <exception cref="LoomException">UnreadableRecord, if the stored value is no integer. Nothing was applied.</exception>
-    /// <exception cref="OverflowException">The sum does not fit into a <see cref="long"/>. Nothing was applied.</exception>
+    /// <exception cref="LoomException">UnreadableRecord, if the stored value is no integer. Nothing was
+    /// applied.</exception>
+    /// <exception cref="OverflowException">The sum does not fit into a <see cref="long"/>. Nothing was
+    /// applied.</exception>
     /// <example>
     /// <code>
     /// long visits = await store.IncrementAsync("visits");
@@ -158,8 +170,12 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => PlainRecords.IncrementAsync(Writer.Of(store), key, amount, cancellationToken);
 
-    /// <summary>Deletes one key. To delete all keys with a prefix, pass <see cref="KeyRange.Prefix(string)"/> instead.</summary>
-    /// <remarks>This also needs the right to read the key. A user who may only write passes <c>KeyRange.Single(key)</c>.</remarks>
+    /// <summary>
+    /// Deletes one key. To delete all keys with a prefix, pass <see cref="KeyRange.Prefix(string)"/> instead.
+    /// </summary>
+    /// <remarks>
+    /// This also needs the right to read the key. A user who may only write passes <c>KeyRange.Single(key)</c>.
+    /// </remarks>
     /// <returns>Whether the key existed.</returns>
     /// <example>
     /// <code>
@@ -172,11 +188,13 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => store.DeleteAsync(KeyText.Bytes(key), cancellationToken);
 
-    /// <summary>Returns the next id of a sequence. No other call with this key gets the same id, in any process.</summary>
+    /// <summary>
+    /// Returns the next id of a sequence. No other call with this key gets the same id, in any process.
+    /// </summary>
     /// <remarks>
-    /// The first id is 1. One write reserves 100 ids for this process, so most calls need no network. Therefore ids have
-    /// gaps, and those of two processes are in no order. The key holds the largest reserved id, so never delete or lower
-    /// it. You may call this inside a transaction, and again after any error.
+    /// The first id is 1. One write reserves 100 ids for this process, so most calls need no network. Therefore ids
+    /// have gaps, and those of two processes are in no order. The key holds the largest reserved id, so never delete or
+    /// lower it. You may call this inside a transaction, and again after any error.
     /// </remarks>
     /// <example>
     /// <code>
@@ -189,8 +207,12 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => store.NextIdAsync(key, IdBlocks.DefaultSize, cancellationToken);
 
-    /// <summary>Returns the next id of a sequence, and reserves <paramref name="blockSize"/> ids at a time for this process.</summary>
-    /// <remarks>With a block size of 1, each call is a write, and an id is larger than all that any process got before.</remarks>
+    /// <summary>
+    /// Returns the next id of a sequence, and reserves <paramref name="blockSize"/> ids at a time for this process.
+    /// </summary>
+    /// <remarks>
+    /// With a block size of 1, each call is a write, and an id is larger than all that any process got before.
+    /// </remarks>
     public static Task<long> NextIdAsync(
         this ILoomStore store,
         string key,

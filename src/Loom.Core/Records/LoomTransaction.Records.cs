@@ -4,14 +4,18 @@ using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 
 namespace Loom;
 
-// String keys, typed values and maps. The store of the transaction counts, not that of a map.
+// The calls with string keys, typed values and maps. They always use the transaction's store, and not the store with
+// which a map was created.
 public sealed partial class LoomTransaction
 {
     /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte})"/>
     public ValueTask<KeyValue?> GetAsync(string key) => GetAsync(KeyText.Bytes(key));
 
-    /// <summary>Reads a typed value. The transaction commits only if the key is then unchanged, or still absent.</summary>
-    /// <returns>The value, or the default of the type if the key does not exist. Ask for <c>int?</c> to tell that from 0.</returns>
+    /// <summary>
+    /// Reads a typed value. The transaction commits only if the key is then unchanged, or still absent.
+    /// </summary>
+    /// <returns>The value, or the default of the type if the key does not exist. Ask for <c>int?</c> to tell that from
+    /// 0.</returns>
     /// <exception cref="LoomException">UnreadableRecord, if the stored value is not of this type.</exception>
     /// <example>
     /// <code>
@@ -30,7 +34,9 @@ public sealed partial class LoomTransaction
             ? StoreJson.OfPlainKey<T>(Reads.Store).Read(key, pair.Value)
             : default;
 
-    /// <summary>Reads a record of a map. The transaction commits only if the record is then unchanged, or still absent.</summary>
+    /// <summary>
+    /// Reads a record of a map. The transaction commits only if the record is then unchanged, or still absent.
+    /// </summary>
     /// <returns>The value, or the default of the type if the map has no such key.</returns>
     /// <exception cref="LoomException">UnreadableRecord, if the stored value is not of this type.</exception>
     public async ValueTask<TValue?> GetAsync<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
@@ -80,11 +86,14 @@ public sealed partial class LoomTransaction
         return query.Through(Reader);
     }
 
-    /// <summary>Stores a value when the transaction commits. Text and bytes are stored as they are, and all else as JSON.</summary>
+    /// <summary>
+    /// Stores a value when the transaction commits. Text and bytes are stored as they are, and all else as JSON.
+    /// </summary>
     /// <remarks>
-    /// If the function has read the key, the put is an update. It keeps the key's time to live, and the JSON properties that
-    /// your type does not know, so that an older version of your application loses nothing of a newer one. Where it cannot,
-    /// the commit fails with OutdatedMap. A put of a key that the function has not read replaces all of that.
+    /// If the function has read the key, the put is an update. It keeps the key's time to live, and the JSON properties
+    /// that your type does not know, so that an older version of your application loses nothing of a newer one. Where
+    /// it cannot, the commit fails with OutdatedMap. A put of a key that the function has not read replaces all of
+    /// that.
     /// </remarks>
     /// <param name="key">The key.</param>
     /// <param name="value">The value. It is serialized now, so later changes of the object are not stored.</param>
@@ -100,15 +109,18 @@ public sealed partial class LoomTransaction
     /// </example>
     public void Put<T>(string key, T value, LeaseId lease = default) => PutValue(key, value, Named(lease));
 
-    /// <summary>Stores a value that expires, when the transaction commits. Its time to live (TTL) counts from the commit. <see cref="Timeout.InfiniteTimeSpan"/> removes it.</summary>
+    /// <summary>
+    /// Stores a value that expires, when the transaction commits. Its time to live (TTL) counts from the commit.
+    /// <see cref="Timeout.InfiniteTimeSpan"/> removes it.
+    /// </summary>
     /// <inheritdoc cref="LoomStoreExtensions.PutAsync{T}(ILoomKeys, string, T, TimeSpan, CancellationToken)" path="/remarks"/>
     public void Put<T>(string key, T value, TimeSpan timeToLive) => PutValue(key, value, LeaseFor("", timeToLive));
 
     /// <summary>Stores a record of a map, with its index entries, when the transaction commits.</summary>
     /// <remarks>
-    /// The store checks unique indexes at the commit, so two records can swap a value. If your function has read the record,
-    /// the put is an update: it keeps the time to live, and the JSON properties that your type does not know. Otherwise it
-    /// replaces all of that.
+    /// The store checks unique indexes at the commit, so two records can swap a value. If your function has read the
+    /// record, the put is an update: it keeps the time to live, and the JSON properties that your type does not know.
+    /// Otherwise it replaces all of that.
     /// </remarks>
     /// <param name="map">The map.</param>
     /// <param name="key">The key of the record.</param>
@@ -146,8 +158,8 @@ public sealed partial class LoomTransaction
     }
 
     /// <summary>
-    /// Adds a new record to a map when the transaction commits. If the map has this key, the function's next read and the
-    /// commit fail with <see cref="LoomErrorCode.RecordExists"/>, and nothing is applied.
+    /// Adds a new record to a map when the transaction commits. If the map has this key, the function's next read and
+    /// the commit fail with <see cref="LoomErrorCode.RecordExists"/>, and nothing is applied.
     /// </summary>
     /// <param name="map">The map.</param>
     /// <param name="key">The key of the record.</param>
@@ -187,8 +199,8 @@ public sealed partial class LoomTransaction
     /// <summary>Reads a value, and stores what a function makes of it. The key keeps its time to live.</summary>
     /// <param name="key">The key.</param>
     /// <param name="update">
-    /// Gets the value, or the default of the type if the key does not exist. Returns the new value, or null to delete the
-    /// key. Its exception fails the whole transaction, also if you catch it.
+    /// Gets the value, or the default of the type if the key does not exist. Returns the new value, or null to delete
+    /// the key. Its exception fails the whole transaction, also if you catch it.
     /// </param>
     /// <returns>The new value.</returns>
     public Task<T?> UpdateAsync<T>(string key, Func<T?, T?> update)
@@ -199,7 +211,9 @@ public sealed partial class LoomTransaction
         return Reads.PlanAsync(at => Updates.OfKeyAsync(Reader with { At = at }, bytes, update, serializer)).AsTask();
     }
 
-    /// <summary>Reads a record of a map, and stores what a function makes of it. The record keeps its time to live.</summary>
+    /// <summary>
+    /// Reads a record of a map, and stores what a function makes of it. The record keeps its time to live.
+    /// </summary>
     /// <param name="map">The map.</param>
     /// <param name="key">The key of the record.</param>
     /// <param name="update">
@@ -221,7 +235,10 @@ public sealed partial class LoomTransaction
         return Reads.PlanAsync(at => Updates.OfRecordAsync(Reader with { At = at }, map.Layout, id, update)).AsTask();
     }
 
-    /// <summary>Adds a write that must read first. The run keeps its error and waits for its end, so no caller needs to.</summary>
+    /// <summary>
+    /// Adds a write that must read first. The run waits for that write and keeps its error, so the caller need not
+    /// await the task.
+    /// </summary>
     internal Task PlanAsync(Func<Reader, ValueTask<Operation>> write) =>
         Reads.PlanAsync<bool>(async at => (await write(Reader with { At = at }).ConfigureAwait(false), true)).AsTask();
 
@@ -239,9 +256,10 @@ public sealed partial class LoomTransaction
         Write(map, id, map.Prepare(id, value, BasisOf(map.KeyOf(id))), lease);
     }
 
-    /// <summary>Puts a record that is serialized already, or deletes it.</summary>
+    /// <summary>Puts a record that is serialized already, or deletes it if <paramref name="next"/> is null.</summary>
     internal void Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, LeaseId? lease)
     {
+        // The write needs no read if it is no update, and the run already knows that the map has no versioned records.
         if (map.Version == 1 && next is not { Basis: not 0 } && WasAbsent(map.VersionKey))
         {
             NoteWrite(map.Indexes);
@@ -263,7 +281,10 @@ public sealed partial class LoomTransaction
 
     private void Plan(Func<Reader, ValueTask<Operation>> write) => _ = PlanAsync(write);
 
-    /// <summary>The revision at which the function has read a key. It is 0 if a put of that key replaces it unseen.</summary>
+    /// <summary>
+    /// Returns the mod revision with which the function has read a key. It is 0 if the key was absent or was not read,
+    /// so that a put of it is no update.
+    /// </summary>
     private long BasisOf(ReadOnlyMemory<byte> key)
     {
         lock (Reads.Gate)

@@ -9,9 +9,9 @@ namespace Loom;
 /// but only if nothing that it has read has changed. Otherwise the function runs again with a new transaction.
 /// </summary>
 /// <remarks>
-/// A transaction may have 50,000 operations and 1.5 MiB by default. Its function may read 10,000 separate keys, and ranges
-/// or queries with a million keys in all. After the function has returned, every method throws <see cref="InvalidOperationException"/>. To abort the
-/// transaction, throw an exception.
+/// A transaction may have 50,000 operations and 1.5 MiB by default. Its function may read 10,000 separate keys, and
+/// ranges or queries with a million keys in all. After the function has returned, every method throws
+/// <see cref="InvalidOperationException"/>. To abort the transaction, throw an exception.
 /// </remarks>
 public sealed partial class LoomTransaction
 {
@@ -24,13 +24,18 @@ public sealed partial class LoomTransaction
     /// <summary>The fence of the lock under which the transaction commits, if there is one.</summary>
     internal FencedStore? Fence { get; init; }
 
-    /// <summary>A write depends on the date, and the store did not know the date of the cluster yet. The function then runs once more.</summary>
+    /// <summary>
+    /// Whether a write depends on the date, while the store did not know the cluster's date yet. The function then runs
+    /// once more.
+    /// </summary>
     internal bool LacksDate { get; set; }
 
-    /// <summary>The leases that its puts with a time to live need, or null if it has no such put.</summary>
+    /// <summary>
+    /// The leases that the transaction's puts with a time to live need, or null if it has no such put.
+    /// </summary>
     internal PendingLeases? Leases { get; private set; }
 
-    /// <summary>The maps that it writes.</summary>
+    /// <summary>The maps that the transaction writes.</summary>
     internal IReadOnlyCollection<MapIndexes> Maps => maps ?? (IReadOnlyCollection<MapIndexes>)[];
 
     internal Reader Reader => new(Reads.Store, Reads) { Owner = this };
@@ -38,7 +43,8 @@ public sealed partial class LoomTransaction
     /// <summary>Stores bytes under a key when the transaction commits.</summary>
     /// <param name="key">The key. It must not be empty.</param>
     /// <param name="value">The value. Do not change its bytes until the commit has returned.</param>
-    /// <param name="lease">A lease whose end deletes the key. By default, a key that the function has read keeps its time to live, and any other has none.</param>
+    /// <param name="lease">A lease whose end deletes the key. By default, a key that the function has read keeps its
+    /// time to live, and any other has none.</param>
     public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, LeaseId lease = default) =>
         Put(key, value, Named(lease), keep: null);
 
@@ -48,18 +54,22 @@ public sealed partial class LoomTransaction
     /// <summary>Deletes all keys of a range when the transaction commits.</summary>
     public void Delete(KeyRange range) => Add(new DeleteOperation(range));
 
-    /// <summary>Reads a key with its bytes. The transaction commits only if the key is then unchanged, or still absent.</summary>
+    /// <summary>
+    /// Reads a key with its bytes. The transaction commits only if the key is then unchanged, or still absent.
+    /// </summary>
     /// <returns>
     /// The key and its value, or null if the key does not exist. A key that this transaction has put has no revision
-    /// yet, and shows <see cref="long.MaxValue"/>. If it was put with a time to live, its lease is a placeholder that is
-    /// valid only inside this transaction.
+    /// yet, and shows <see cref="long.MaxValue"/>. If it was put with a time to live, its lease is a placeholder that
+    /// is valid only inside this transaction.
     /// </returns>
     public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key) => Reader.GetAsync(key);
 
-    /// <summary>Reads a range. The transaction commits only if no key of it has then changed, entered or left.</summary>
+    /// <summary>
+    /// Reads a range. The transaction commits only if no key of it has then changed, entered or left.
+    /// </summary>
     /// <param name="query">
-    /// It must be sorted by key, and have no filters by revision. With a limit, the transaction reads and protects one key
-    /// more, and <see cref="RangeResult.TotalCount"/> is at most the limit plus one.
+    /// It must be sorted by key, and have no filters by revision. With a limit, the transaction reads and protects one
+    /// key more, and <see cref="RangeResult.TotalCount"/> is at most the limit plus one.
     /// </param>
     public ValueTask<RangeResult> RangeAsync(RangeQuery query)
     {
@@ -77,7 +87,7 @@ public sealed partial class LoomTransaction
         }
     }
 
-    /// <summary>Refuses a write to a map with a fence that the commit would not check.</summary>
+    /// <summary>Throws if a map has a fence that this transaction's commit would not check.</summary>
     internal void RequireFence(FencedStore? ofMap)
     {
         if (ofMap is not null && !ofMap.Token.Equals(Fence?.Token))
@@ -98,7 +108,10 @@ public sealed partial class LoomTransaction
         }
     }
 
-    /// <summary>The placeholder of a lease for this time, or no lease if the time is infinite.</summary>
+    /// <summary>
+    /// Returns a placeholder for the lease of a put with this time to live, or no lease if the time is infinite. The
+    /// commit replaces the placeholder.
+    /// </summary>
     internal LeaseId LeaseFor(string map, TimeSpan timeToLive)
     {
         if (timeToLive == Timeout.InfiniteTimeSpan)
@@ -119,8 +132,9 @@ public sealed partial class LoomTransaction
     /// <summary>Puts a plain key. If the function has read it, the put is an update.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The new bytes.</param>
-    /// <param name="lease">Its new lease. With null, an update keeps the one that it has.</param>
-    /// <param name="keep">Gets the stored bytes, and returns the new ones with what an update must keep of them.</param>
+    /// <param name="lease">The key's new lease. With null, an update keeps the lease that the key has.</param>
+    /// <param name="keep">Gets the stored bytes, and returns the new bytes with the members that an update must keep.
+    /// It is null if there is nothing to keep.</param>
     private void Put(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,

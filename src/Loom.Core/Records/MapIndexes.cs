@@ -3,9 +3,15 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// The indexes that one map object has, without the types of its keys and values. They are added while the map is set up,
-/// and are fixed from its first write on. Safe from any thread.
+/// Holds the indexes of one map object, without the types of its keys and values. Safe from any thread.
 /// </summary>
+/// <remarks>
+/// <para>The store maintains the index entries, but it cannot run a selector. So each put carries the record's values
+/// for all indexes that its map object has (<see cref="Carry"/>), and the store compares those indexes with the stored
+/// definitions (rule X6).</para>
+/// <para>Indexes are added while the map is set up. They are fixed from its first write on, so that all writes of one
+/// object carry the same indexes.</para>
+/// </remarks>
 /// <param name="name">The name of the map.</param>
 /// <param name="timeout">How long a call may wait for other writers, or for the build of an index.</param>
 /// <param name="readKey">Turns the id of a record into its key.</param>
@@ -30,8 +36,9 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     public required int IdParts { get; init; }
 
     /// <summary>
-    /// The host has declared this map (<c>AddMap</c>), so it stands for a version of the application. Its writes may lack
-    /// the indexes of other versions, and its calls wait for an index that is being built. Null for any other map.
+    /// The check of the selectors, if a host has declared this map (<c>AddMap</c>), and otherwise null. A declared map
+    /// stands for a version of the application. Its writes may lack the indexes of other versions, and its calls wait
+    /// for an index that is being built.
     /// </summary>
     public SelectorCheck? Declaration { get; private set; }
 
@@ -39,7 +46,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
 
     public bool IsFixed => isFixed;
 
-    /// <summary>All indexes. From this call on, none can be added.</summary>
+    /// <summary>All indexes of the map object. Once this property was read, no index can be added.</summary>
     public IReadOnlyList<IndexLayout> All
     {
         get
@@ -63,6 +70,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
         set => Volatile.Write(ref pendingSeen, value);
     }
 
+    /// <summary>Marks the map as declared by a host, and fixes its indexes.</summary>
     public void Declare(ILoomStore store)
     {
         _ = All;
@@ -85,6 +93,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
         }
     }
 
+    /// <summary>Notes that the application has given up the index with this name (<c>RemoveIndex</c>).</summary>
     public void Remove(string index)
     {
         lock (gate)
@@ -101,11 +110,16 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
 
     public bool Has(string id) => All.Any(index => index.Id == id);
 
-    /// <summary>Whether this map says that a stored index should go: it has removed that name, or has another index under it.</summary>
+    /// <summary>
+    /// Returns whether this map says that a stored index should be dropped: it has removed that name, or has another
+    /// index under it.
+    /// </summary>
     public bool Retires(StoredIndex stored) =>
         removed.Contains(stored.Name) || All.Any(own => own.Name == stored.Name && own.Id != stored.Id);
 
-    /// <summary>Notes whether a process has a stored index, and returns how long this map has seen it without one.</summary>
+    /// <summary>
+    /// Notes whether any process has a stored index, and returns for how long this map has seen that index unused.
+    /// </summary>
     public TimeSpan UnusedFor(StoredIndex index, bool isUsed, DateTimeOffset now)
     {
         lock (gate)
@@ -125,13 +139,13 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
         }
     }
 
-    /// <summary>What a put of a record with these values tells the store.</summary>
+    /// <summary>Returns the bytes with which a put tells the store these indexed values of its record.</summary>
     public ReadOnlyMemory<byte> Carry(IndexValues[] values) =>
         values.Length == 0 && !IsDeclared
             ? default(ReadOnlyMemory<byte>)
             : IndexedValues.Write(IsDeclared ? IndexedWrite.Declared : IndexedWrite.Complete, values, PendingSeen);
 
-    /// <summary>The indexes that the store has for this map.</summary>
+    /// <summary>Reads the indexes that the store has for this map.</summary>
     public async ValueTask<StoredIndex[]> ReadStoredAsync(Reader reader, CancellationToken ct)
     {
         RangeResult found = await reader

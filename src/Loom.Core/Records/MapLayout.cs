@@ -3,12 +3,22 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// How a map turns its typed keys and values into what the store keeps (<see cref="MapKeys"/>), and back. An <em>id</em> is
-/// a key of the map as text (<see cref="KeyFormat"/>).
+/// Translates between the typed keys and values of a map and what the store keeps (<see cref="MapKeys"/>).
 /// </summary>
+/// <remarks>
+/// <para>A record is one key of the store, <c>NAME/r/ID</c>. Its <em>id</em> is the map's key as text
+/// (<see cref="KeyFormat"/>), and its value is what the serializer has written, with a version if the map has one
+/// (<see cref="RecordFormat{TValue}"/>).</para>
+/// <para>A write has two steps. <see cref="Prepare"/> serializes the value and runs the selectors, once and at the
+/// call. <see cref="WriteOf"/> builds the operation from that, when the old record is known if it is needed. No write
+/// replaces a record whose version is higher than that of the map.</para>
+/// </remarks>
 internal sealed class MapLayout<TKey, TValue>
 {
-    /// <summary>A selector that uses what is not stored shows that at once, so later puts need not pay for a copy.</summary>
+    /// <summary>
+    /// How many puts check that the selectors return the same values for a deserialized copy. A selector that uses
+    /// something that is not stored shows that at once, so later puts need not pay for a copy.
+    /// </summary>
     private const int PutsToCompare = 16;
 
     private readonly Lock gate = new();
@@ -48,7 +58,7 @@ internal sealed class MapLayout<TKey, TValue>
         this.readKey = readKey;
     }
 
-    /// <summary>Gets the id and the value of a record, and gives its values in one index.</summary>
+    /// <summary>Gets the id and the value of a record, and returns its values in one index.</summary>
     private delegate IndexValues Selector(string id, TValue value);
 
     public string Name { get; }
@@ -59,16 +69,23 @@ internal sealed class MapLayout<TKey, TValue>
 
     public MapIndexes Indexes { get; }
 
-    /// <summary>This key exists once a record may have a version above 1. From then on, no write may be blind.</summary>
+    /// <summary>
+    /// A marker key that exists once a record of the map may have a version above 1. From then on, each write must read
+    /// the old record first.
+    /// </summary>
     public byte[] VersionKey { get; }
 
     public int Version => format.Version;
 
-    /// <summary>A blind write has met <see cref="VersionKey"/>, so the next ones read first. It only saves attempts.</summary>
+    /// <summary>
+    /// Whether a write has found that <see cref="VersionKey"/> exists, so that the next writes read first. This only
+    /// saves failed attempts.
+    /// </summary>
     public bool HasVersions { get; set; }
 
-    /// <param name="definition">What the store will keep about it.</param>
-    /// <param name="select">Gets the id and the value of a record, and gives the indexed values, each once.</param>
+    /// <summary>Adds an index to the map, and returns it.</summary>
+    /// <param name="definition">What the store will keep about the index.</param>
+    /// <param name="select">Gets the id and the value of a record, and returns the indexed values, each once.</param>
     public IndexLayout AddIndex(IndexDefinition definition, Func<string, TValue, ReadOnlyMemory<byte>[]> select)
     {
         string indexId = definition.Id;
@@ -117,7 +134,10 @@ internal sealed class MapLayout<TKey, TValue>
         }
     }
 
-    /// <summary>Takes all that a write needs from a value, so that the caller may change the object afterwards.</summary>
+    /// <summary>
+    /// Serializes a value and runs the selectors on it. That is all that a write needs, so the caller may change the
+    /// object afterwards.
+    /// </summary>
     public NewRecord Prepare(string id, TValue value, long basis = 0)
     {
         byte[] bytes = format.Serializer.WriteRecord(value);
@@ -143,15 +163,15 @@ internal sealed class MapLayout<TKey, TValue>
         return new(bytes, indexed, basis);
     }
 
-    /// <summary>What a value that was read from the store has in an index.</summary>
+    /// <summary>Returns the values in one index of a record that was read from the store.</summary>
     /// <exception cref="LoomException">UnreadableRecord: the selector has thrown.</exception>
     public IndexValues ValuesIn(IndexLayout index, string id, TValue value) =>
         Select(index.Name, (Selector)index.Selector, id, value);
 
-    /// <summary>The write of a record.</summary>
-    /// <param name="id">The record.</param>
+    /// <summary>Builds the operation that puts or deletes a record.</summary>
+    /// <param name="id">The id of the record.</param>
     /// <param name="next">Its new value, or null to delete it.</param>
-    /// <param name="lease">Its new lease. Null keeps the one that it has, if the write continues the stored record.</param>
+    /// <param name="lease">Its new lease. With null, an update keeps the lease that the record has.</param>
     /// <param name="old">The stored record, if the writer has read it.</param>
     /// <exception cref="LoomException">OutdatedMap: the stored record has a higher version.</exception>
     public Operation WriteOf(string id, NewRecord? next, LeaseId? lease, KeyValue? old = null)
@@ -176,6 +196,7 @@ internal sealed class MapLayout<TKey, TValue>
 
     public string IdOf(KeyValue record) => KeyText.Of(Indexes.Keys.IdOf(record.Key));
 
+    /// <summary>Returns the store's key for the record with this id.</summary>
     public byte[] KeyOf(string id)
     {
         byte[] key = new byte[recordPrefixBytes.Length + KeyText.Strict.GetByteCount(id)];
@@ -184,6 +205,9 @@ internal sealed class MapLayout<TKey, TValue>
         return key;
     }
 
+    /// <summary>
+    /// Decodes the map's key from an id. It throws UnreadableRecord if the id is no key of this type.
+    /// </summary>
     public TKey ReadKey(string id)
     {
         try
@@ -211,8 +235,9 @@ internal sealed class MapLayout<TKey, TValue>
     }
 
     /// <summary>
-    /// A put runs the selectors on the caller's object, and a rebuild runs them on a copy. They differ if a selector uses the
-    /// clock, or a member that is not stored. A query that meets such an entry fails too, but much later.
+    /// Throws if the selectors return other values for a deserialized copy of a record than for the original. A put
+    /// runs them on the caller's object and a rebuild on a copy, and the two differ if a selector uses the clock, or a
+    /// member that is not stored. A query that meets such an entry fails too, but much later.
     /// </summary>
     private void RequireSameWhenRead(string id, byte[] bytes, IndexValues[] indexed)
     {

@@ -3,17 +3,22 @@ using System.Globalization;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// One call of <c>LoadAsync</c>. It cuts the records into transactions, and serializes the next ones while one is on its
-/// way. Only one is sent at a time, so the stored records are always the first ones of the source.
+/// Runs one call of <c>LoadAsync</c>. It splits the records into transactions, and serializes the next batch while one
+/// is being sent. Only one is sent at a time, so the stored records are always the first ones of the source.
 /// </summary>
 internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer, CancellationToken ct)
 {
-    /// <summary>All other writes of the cluster wait while a transaction is applied, so it stays small.</summary>
+    /// <summary>
+    /// The maximum number of records in one transaction. It is small because all other writes of the cluster wait while
+    /// a transaction is applied.
+    /// </summary>
     private const int MaxRecords = 1000;
+
     private const int MaxBytes = 512 << 10;
 
     private long stored;
 
+    /// <summary>Stores all records.</summary>
     /// <returns>How many records it has stored.</returns>
     public async Task<long> RunAsync(IAsyncEnumerable<TValue> values, Func<TValue, TKey> keyOf)
     {
@@ -61,7 +66,7 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         }
         finally
         {
-            // Also after an error of the source, so that no write goes on behind the caller's back.
+            // Wait also after an error of the source, so that no write is still under way when the call returns.
             await sending.ConfigureAwait(false);
         }
 

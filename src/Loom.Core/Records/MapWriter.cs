@@ -2,12 +2,22 @@ using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Records;
 
-/// <summary>The writes of a map that are a transaction of their own.</summary>
+/// <summary>
+/// Runs the writes of a map that are a transaction of their own, such as <c>PutAsync</c> and <c>DeleteAsync</c>.
+/// </summary>
+/// <remarks>
+/// A put or a delete first tries a blind write, which reads nothing. Its condition is that the map has no versioned
+/// records, because a record of a higher version must not be replaced. If that condition fails, or the store refuses a
+/// put because of an index, the write goes through the <see cref="CommitLoop"/>.
+/// </remarks>
 internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer)
 {
     private readonly Writer writer = writer with { Timeout = map.Indexes.Timeout };
 
-    /// <summary>A write needs no look at the old record while no record of the map has a version.</summary>
+    /// <summary>
+    /// Whether a write can skip reading the old record, because no record of the map is known to have a version above
+    /// 1.
+    /// </summary>
     private bool IsBlind => map.Version == 1 && !map.HasVersions;
 
     public async Task<Revision> PutAsync(string id, TValue value, LeaseId lease, CancellationToken ct)
@@ -37,7 +47,11 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             .ConfigureAwait(false);
     }
 
-    /// <summary>Without a time to live, the record keeps the one that it has.</summary>
+    /// <summary>
+    /// Stores a record if it still has the expected revision. If <paramref name="timeToLive"/> is null, the record
+    /// keeps its time to live.
+    /// </summary>
+    /// <returns>The new revision, or null if the record has another revision.</returns>
     public async Task<Revision?> TryPutAsync(
         string id,
         TValue value,
@@ -85,7 +99,8 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
                 return true;
             }
 
-            // This store has applied the attempt, and the mark of versions stays. Without one, the record was missing.
+            // One of the two conditions has failed. This store has applied the attempt, and the version key is never
+            // deleted. So if that key is missing now, it was the record that was missing.
             if (await writer.Store.GetAsync(map.VersionKey, ReadConsistency.Local, ct).ConfigureAwait(false) is null)
             {
                 return false;
@@ -122,7 +137,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             }
             catch (LoomException refusal) when (IndexRefusal.Is(refusal))
             {
-                // Nothing was applied. The commit below finds out why, and mends what it can.
+                // Nothing was applied. The commit below finds the cause, and fixes it if it can.
             }
         }
 

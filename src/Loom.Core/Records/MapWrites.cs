@@ -1,17 +1,17 @@
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Builds the write of one record inside a transaction. The store looks after the index entries, so the old record is read
-/// only where the new bytes depend on it, or where it may have a version that this process must not replace.
+/// Builds the write of one record inside a transaction. The store maintains the index entries, so the old record is
+/// read only if the new bytes depend on it, or if it may have a version that this process must not replace.
 /// </summary>
 internal static class MapWrites
 {
     /// <summary>Puts or deletes a record.</summary>
     /// <param name="map">The map.</param>
-    /// <param name="reader">The transaction.</param>
-    /// <param name="id">The record.</param>
+    /// <param name="reader">The reader of the transaction.</param>
+    /// <param name="id">The id of the record.</param>
     /// <param name="next">Its new value, or null to delete it.</param>
-    /// <param name="lease">Its new lease. Null keeps the one that it has, if the write continues the stored record.</param>
+    /// <param name="lease">Its new lease. With null, an update keeps the lease that the record has.</param>
     public static async ValueTask<Operation> ReplaceAsync<TKey, TValue>(
         MapLayout<TKey, TValue> map,
         Reader reader,
@@ -26,7 +26,8 @@ internal static class MapWrites
         return await AfterAsync(map, reader, id, next, lease, old).ConfigureAwait(false);
     }
 
-    /// <exception cref="LoomException">RecordExists.</exception>
+    /// <summary>Builds the put of a record that must not exist yet.</summary>
+    /// <exception cref="LoomException">RecordExists, if the map has this key.</exception>
     public static async ValueTask<Operation> InsertAsync<TKey, TValue>(
         MapLayout<TKey, TValue> map,
         Reader reader,
@@ -38,7 +39,9 @@ internal static class MapWrites
             ? await AfterAsync(map, reader, id, next, lease, old: null).ConfigureAwait(false)
             : throw TypedErrors.Exists(map.RecordPrefix + id);
 
-    /// <summary>The write, when the transaction has read all that it needs of the old record.</summary>
+    /// <summary>
+    /// Builds the write of a record, after the transaction has read all that it needs of the old record.
+    /// </summary>
     public static async ValueTask<Operation> AfterAsync<TKey, TValue>(
         MapLayout<TKey, TValue> map,
         Reader reader,
@@ -51,13 +54,17 @@ internal static class MapWrites
         reader.Owner!.NoteWrite(map.Indexes);
         Operation write = map.WriteOf(id, next, lease, old);
 
-        // From now on, older processes must look at a record before they replace it.
+        // The first versioned record also creates the version key. From then on, older processes must read a record
+        // before they replace it.
         return map.Version == 1 || next is null || await HasVersionsAsync(map, reader).ConfigureAwait(false)
             ? write
             : new NestedOperation(new([], [new PutOperation(map.VersionKey, default), write], []));
     }
 
-    /// <summary>A value may have no intact copy (S9). Its error advises a put or a delete, so these must work without it.</summary>
+    /// <summary>
+    /// Reads the record that a write replaces. If no replica has an intact copy of its value (rule S9), the record is
+    /// returned without the value. That error advises a put or a delete, so both must work then.
+    /// </summary>
     public static async ValueTask<KeyValue?> ReadOldAsync(Reader reader, byte[] key)
     {
         try

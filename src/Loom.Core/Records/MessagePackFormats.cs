@@ -10,14 +10,17 @@ using MessagePack.Resolvers;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// MessagePack's formats without attributes, changed where they lose data in silence.
+/// Resolves MessagePack's formatters for types that need no attributes, and wraps those that would lose data silently.
 /// </summary>
 [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
 internal sealed class MessagePackFormats : IFormatterResolver
 {
     public static MessagePackSerializerOptions Options { get; } = NewOptions();
 
-    /// <summary>A read with these throws at a member that its type does not know. The message is the member's key.</summary>
+    /// <summary>
+    /// Options with which a read throws at a member that its type does not know. The exception's message is the
+    /// member's key.
+    /// </summary>
     public static MessagePackSerializerOptions Strict { get; } = NewOptions();
 
     public IMessagePackFormatter<T>? GetFormatter<T>() => Known<T>.Formatter ??= Make<T>();
@@ -34,13 +37,23 @@ internal sealed class MessagePackFormats : IFormatterResolver
         IMessagePackFormatter<T>? standard = NativeDateTimeResolver.Instance.GetFormatter<T>()
             ?? ContractlessStandardResolver.Instance.GetFormatter<T>();
 
-        // MessagePack emits the formatters of objects and unions. The others are written by hand.
-        return standard is null ? null
-            : typeof(T).IsEnum && !typeof(T).IsDefined(typeof(MessagePackFormatterAttribute), inherit: false)
-                ? new EnumNames<T>(standard)
-            : !standard.GetType().Assembly.IsDynamic ? standard
-            : typeof(T).IsAbstract ? new Union<T>(standard)
-            : new Members<T>(standard);
+        if (standard is null)
+        {
+            return null;
+        }
+
+        if (typeof(T).IsEnum && !typeof(T).IsDefined(typeof(MessagePackFormatterAttribute), inherit: false))
+        {
+            return new EnumNames<T>(standard);
+        }
+
+        // MessagePack emits the formatters of objects and unions at run time. The others are written by hand.
+        if (!standard.GetType().Assembly.IsDynamic)
+        {
+            return standard;
+        }
+
+        return typeof(T).IsAbstract ? new Union<T>(standard) : new Members<T>(standard);
     }
 
     private static class Known<T>
@@ -59,7 +72,10 @@ internal sealed class MessagePackFormats : IFormatterResolver
                 : numbers.Deserialize(ref reader, options);
     }
 
-    /// <summary>MessagePack reads a case that a later version has added as null, and an update would store that.</summary>
+    /// <summary>
+    /// Refuses to read a union case that this type does not know. MessagePack would read a case that a later version
+    /// has added as null, and an update would store that.
+    /// </summary>
     private sealed class Union<T>(IMessagePackFormatter<T> standard) : IMessagePackFormatter<T>
     {
         public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
@@ -72,6 +88,10 @@ internal sealed class MessagePackFormats : IFormatterResolver
                     ?? throw new FormatException($"The union {typeof(T).Name} lacks the stored type.");
     }
 
+    /// <summary>
+    /// Wraps the formatter of an object. It finds unknown members in a strict read, and supplies the default values of
+    /// constructor parameters that a stored object lacks.
+    /// </summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     private sealed class Members<T> : IMessagePackFormatter<T>
     {
@@ -79,7 +99,10 @@ internal sealed class MessagePackFormats : IFormatterResolver
         private readonly MemberInfo[] members;
         private readonly HashSet<object> keys;
 
-        /// <summary>MessagePack gives a missing parameter the default of its type, and not its own. By name or number.</summary>
+        /// <summary>
+        /// The constructor parameters that have a default value, each with its key, which is a name or a number.
+        /// MessagePack would give a missing parameter the default of its type, and not the parameter's own.
+        /// </summary>
         private readonly (object Key, ParameterInfo Parameter)[] defaults;
 
         public Members(IMessagePackFormatter<T> standard)
@@ -130,18 +153,29 @@ internal sealed class MessagePackFormats : IFormatterResolver
         private static bool IsIgnored(MemberInfo member) =>
             member.IsDefined(typeof(IgnoreMemberAttribute)) || member.IsDefined(typeof(IgnoreDataMemberAttribute));
 
-        private static object KeyOf(MemberInfo member) =>
-            member.GetCustomAttribute<KeyAttribute>() is { } key ? key.StringKey ?? (object)key.IntKey!
-            : member.GetCustomAttribute<DataMemberAttribute>() is { } data
-                ? data.Order >= 0 ? data.Order
-                    : data.Name ?? member.Name
-            : member.Name;
+        private static object KeyOf(MemberInfo member)
+        {
+            if (member.GetCustomAttribute<KeyAttribute>() is { } key)
+            {
+                return key.StringKey ?? (object)key.IntKey!;
+            }
+
+            if (member.GetCustomAttribute<DataMemberAttribute>() is not { } data)
+            {
+                return member.Name;
+            }
+
+            return data.Order >= 0 ? (object)data.Order : data.Name ?? member.Name;
+        }
 
         private MemberInfo? MemberOf(ParameterInfo parameter) =>
             Array.Find(members, member => member.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase))
             ?? Array.Find(members, member => KeyOf(member).Equals(parameter.Position));
 
-        /// <summary>As MessagePack does: the marked one, or the longest whose parameters are all members.</summary>
+        /// <summary>
+        /// Chooses the constructor as MessagePack does: the marked one, or else the longest whose parameters are all
+        /// members.
+        /// </summary>
         private ConstructorInfo? ChooseConstructor() =>
             typeof(T)
                 .GetConstructors()
@@ -163,7 +197,9 @@ internal sealed class MessagePackFormats : IFormatterResolver
             }
         }
 
-        /// <summary>The stored object with the defaults of the parameters that it lacks. Null: it lacks none.</summary>
+        /// <summary>
+        /// Returns the stored object with the defaults of the parameters that it lacks, or null if it lacks none.
+        /// </summary>
         private ArrayBufferWriter<byte>? Complete(MessagePackReader stored, MessagePackSerializerOptions options)
         {
             bool isMap = stored.NextMessagePackType == MessagePackType.Map;

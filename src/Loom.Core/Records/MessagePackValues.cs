@@ -39,7 +39,8 @@ internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options,
         }
         catch (MessagePackSerializationException wrapped)
         {
-            // MessagePack has rare names of its own, as for a hidden member. A type that writes the same bytes lacks none.
+            // In rare cases MessagePack uses names of its own, as for a hidden member. If the type writes the same
+            // bytes again, it lacks no member.
             return Write(Serializers.Read(this, key, stored)!).AsSpan().SequenceEqual(stored.Span)
                 ? next
                 : throw TypedErrors.CannotKeep(key, wrapped.GetBaseException().Message, "MessagePack");

@@ -2,7 +2,7 @@ using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
-/// <summary>A serializer of the application, for the test of a value.</summary>
+/// <summary>Adapts an application's own serializer to the round-trip test that each value must pass.</summary>
 internal sealed class OtherFormat<T>(ILoomSerializer<T> serializer) : ValueFormat(typeof(T))
 {
     protected override byte[] Write(object value) => serializer.Serialize((T)value);

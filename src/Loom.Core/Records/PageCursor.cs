@@ -3,12 +3,17 @@ using System.Buffers.Text;
 
 namespace Loom.Store.Records;
 
-/// <summary>Where a page ended: the revision that was read, the direction, and the last key.</summary>
+/// <summary>
+/// The content of a cursor, which says where a page ended: the revision that was read, the direction, and the last key.
+/// </summary>
 internal readonly record struct PageCursor(Revision Revision, bool IsDescending, ReadOnlyMemory<byte> Key)
 {
     private const int KeyOffset = sizeof(long) + 1;
 
-    /// <summary>A cursor may come from a stranger. It must not lead out of the range of the query.</summary>
+    /// <summary>
+    /// Decodes a cursor, and checks that it belongs to this query. A cursor may come from an untrusted client, so it
+    /// must not lead out of the query's range.
+    /// </summary>
     public static PageCursor Parse(string cursor, KeyRange range, bool isDescending)
     {
         byte[] bytes = Base64Url.IsValid(cursor) ? Base64Url.DecodeFromChars(cursor) : [];

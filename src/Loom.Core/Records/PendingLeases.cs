@@ -4,9 +4,9 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// The leases for the puts with a time to live in one run of a transaction's function. Getting a lease may be a write of
-/// its own, which <c>t.Put</c> cannot wait for. So such a put carries a placeholder, and the commit replaces it with a
-/// shared lease just before it is sent. The time to live therefore counts from the commit.
+/// The leases for the puts with a time to live in one run of a transaction's function. Getting a lease may be a write
+/// of its own, which <c>t.Put</c> cannot wait for. So such a put carries a placeholder, and the commit replaces it with
+/// a shared lease just before it is sent. The time to live therefore counts from the commit.
 /// </summary>
 internal sealed class PendingLeases
 {
@@ -50,7 +50,10 @@ internal sealed class PendingLeases
         );
     }
 
-    /// <summary>One of the leases was revoked or has ended, so the next run must get new ones.</summary>
+    /// <summary>
+    /// Stops sharing the leases that were attached, because one of them was revoked or has ended. The next run then
+    /// gets new ones.
+    /// </summary>
     public void Forget(ILoomStore store)
     {
         foreach (LeaseId lease in taken.Values)

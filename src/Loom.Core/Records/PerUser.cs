@@ -4,20 +4,25 @@ using System.Runtime.CompilerServices;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// State that all views of one user on one replica share, because a server makes a view for each request. Each change
-/// of users or roles begins a new one, so no caller uses what other rights have reserved.
+/// Keeps one object of state for each user of a store. All views of a user share it, because a server makes a new view
+/// for each request. Each change of users or roles starts new state, so no caller uses what was reserved with other
+/// rights.
 /// </summary>
 internal sealed class PerUser<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T
 >(Func<T> create)
     where T : class
 {
-    /// <summary>Beyond this the state of all users is dropped, and made again when it is needed.</summary>
+    /// <summary>
+    /// The maximum number of users with state. Beyond it the state of all users is dropped, and created again when it
+    /// is needed.
+    /// </summary>
     private const int MaxUsers = 1024;
 
     private readonly ConditionalWeakTable<object, T> ofProcesses = [];
     private readonly ConditionalWeakTable<object, Users> ofReplicas = [];
 
+    /// <summary>Returns the state for the user as whom <paramref name="store"/> calls.</summary>
     public T Of(ILoomStore store)
     {
         if (!store.IsView)
@@ -50,7 +55,8 @@ internal sealed class PerUser<
                         states.Clear();
                     }
 
-                    states[(name, rights)] = state = create();
+                    state = create();
+                    states[(name, rights)] = state;
                 }
 
                 return state;

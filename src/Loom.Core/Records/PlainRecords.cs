@@ -5,7 +5,10 @@ using static Loom.LowLevel.Conditions;
 
 namespace Loom.Store.Records;
 
-/// <summary>Records outside of a map: one key, and the serializer's bytes as its value.</summary>
+/// <summary>
+/// Reads and writes typed values under plain keys, outside of a map. Each is one key, with the serializer's bytes as
+/// its value.
+/// </summary>
 internal static class PlainRecords
 {
     private const int FirstListStep = 256;
@@ -15,13 +18,17 @@ internal static class PlainRecords
     [ThreadStatic]
     private static Buffers? spare;
 
-    /// <summary>Reads without a copy of key or value on the heap.</summary>
+    /// <summary>
+    /// Reads a typed value from the replica in this process. It reuses buffers of the thread, so it allocates no copy
+    /// of the key or the value.
+    /// </summary>
     public static T? Get<T>(ILoomLocalStore store, string key, ILoomSerializer<T> serializer, out Revision revision)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(key);
 
-        // Taken away while they are used: the serializer is the caller's code, and may read, too.
+        // Take the buffers away while they are in use, because the serializer is the application's code and may read
+        // too.
         Buffers buffers = spare ?? new Buffers();
         spare = null;
         ReadOnlyMemory<byte> bytes = KeyText.Strict.TryGetBytes(key, buffers.Key, out int length)
@@ -101,7 +108,10 @@ internal static class PlainRecords
             .ConfigureAwait(false);
     }
 
-    /// <summary>The condition tells whether the key was there. Unlike a count, it survives a retry (P2).</summary>
+    /// <summary>
+    /// Deletes a key, and returns whether it existed. A condition finds that out, because its result survives a retry,
+    /// and a count of deleted keys does not (rule P2).
+    /// </summary>
     public static async Task<bool> DeleteAsync(Writer writer, ReadOnlyMemory<byte> key, CancellationToken ct)
     {
         Transaction delete = new([Exists(key)], [new DeleteOperation(KeyRange.Single(key))], []);

@@ -5,6 +5,7 @@ internal static class QueryDelete
 {
     private const int FirstStep = 256;
 
+    /// <summary>Deletes the records, in the transaction to which the query belongs or else in a new one.</summary>
     /// <returns>How many records it has deleted.</returns>
     public static async Task<long> RunAsync<TKey, TValue>(Selection<TKey, TValue> selection, CancellationToken ct)
     {
@@ -30,7 +31,10 @@ internal static class QueryDelete
             deleted = await AddAsync(t, selection, ct).ConfigureAwait(false);
     }
 
-    /// <summary>It is a planned write, so it keeps its place among the others, and counts even if it is not awaited.</summary>
+    /// <summary>
+    /// Adds the delete to a transaction as a planned write. So it keeps its position among the other writes, and counts
+    /// even if it is not awaited.
+    /// </summary>
     private static ValueTask<long> AddAsync<TKey, TValue>(
         LoomTransaction t,
         Selection<TKey, TValue> selection,
@@ -55,7 +59,7 @@ internal static class QueryDelete
             );
         }
 
-        // An index of a list gives a record once for each of its values.
+        // A list index returns a record once for each of its values.
         HashSet<string> seen = [];
         List<Operation> deletes = [];
         using QueryRun<TKey, TValue> run = await QueryRun<TKey, TValue>

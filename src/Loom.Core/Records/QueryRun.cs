@@ -6,18 +6,30 @@ using Loom.Store.Transactions;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// One execution of a query. It reads one revision. In a transaction it sees the writes that were made before it began, and
-/// no later ones, so a loop that changes records never meets its own results.
+/// Runs a query once: it reads a range of records, or a range of index entries and the records that they point to.
 /// </summary>
+/// <remarks>
+/// <para>A range may be larger than memory, so it is read in steps (<see cref="Scan"/>). These invariants hold:</para>
+/// <list type="bullet">
+/// <item>All steps read the revision of the first one.</item>
+/// <item>In a transaction, the query sees the writes that were made before it started, and no later ones. So a loop
+/// that changes records never meets its own results.</item>
+/// <item>Each index entry is checked against its record. If the selector does not return the entry's value, the query
+/// fails, because other entries may then be missing (rule X7).</item>
+/// </list>
+/// </remarks>
 internal sealed class QueryRun<TKey, TValue> : IDisposable
 {
-    /// <summary>The records of so many entries are read together.</summary>
+    /// <summary>The maximum number of records that one request fetches for index entries.</summary>
     private const int RecordsInRequest = 100;
 
     private const int FirstStep = 256;
 
-    /// <summary>With so many conditions, a transaction protects all records of the map in place of each one that it reads.</summary>
-    private const int ManyConditions = ReadSet.MaxConditions * 4 / 5;
+    /// <summary>
+    /// Above this many conditions, a transaction protects all records of the map as one range, in place of each record
+    /// that it reads.
+    /// </summary>
+    private const int MaxConditionsBeforeCover = ReadSet.MaxConditions * 4 / 5;
 
     private readonly Selection<TKey, TValue> selection;
     private readonly int expected;
@@ -33,7 +45,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     // The query of the next step, or null after the last one.
     private RangeQuery? rest;
 
-    // In an index: the records of the next entries.
+    // In a query of an index, the records that were fetched for the next entries.
     private Queue<KeyValue?> fetched = [];
 
     private QueryRun(Selection<TKey, TValue> selection, int expected)
@@ -52,20 +64,32 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     /// <summary>The key of the last record that was returned, or of its entry. A cursor continues behind it.</summary>
     public ReadOnlyMemory<byte> LastKey { get; private set; }
 
-    /// <summary>The size of all values that were returned.</summary>
+    /// <summary>The total size of the values that were returned, in bytes.</summary>
     public long BytesReturned { get; private set; }
 
     private MapLayout<TKey, TValue> Map => selection.Map;
 
-    /// <summary>A transaction protects each record that it has read. So it reads none in advance, unless that saves requests.</summary>
-    private int RecordsToFetch =>
-        reader is { Transaction: not null, Store: ILoomLocalStore } ? 1
-        : selection.Filter is null ? Math.Min(expected, RecordsInRequest)
-        : RecordsInRequest;
+    /// <summary>
+    /// How many records to fetch together. A transaction protects each record that it has read, so it reads none in
+    /// advance, unless that saves requests on a client.
+    /// </summary>
+    private int RecordsToFetch
+    {
+        get
+        {
+            if (reader is { Transaction: not null, Store: ILoomLocalStore })
+            {
+                return 1;
+            }
 
-    /// <summary>Reads the first step, which decides the revision.</summary>
+            return selection.Filter is null ? Math.Min(expected, RecordsInRequest) : RecordsInRequest;
+        }
+    }
+
+    /// <summary>Starts a query by reading its first step, which decides the revision.</summary>
     /// <param name="selection">The query.</param>
-    /// <param name="expected">How many records the caller will probably take. One more key tells whether there are others.</param>
+    /// <param name="expected">How many records the caller will probably take. One more key tells whether there are
+    /// others.</param>
     /// <param name="ct">Stops the reading.</param>
     public static ValueTask<QueryRun<TKey, TValue>> BeginAsync(
         Selection<TKey, TValue> selection,
@@ -73,7 +97,9 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         CancellationToken ct
     ) => new QueryRun<TKey, TValue>(selection, expected).OpenAsync(selection.Query(expected + 1), ct);
 
-    /// <summary>Counts the records. It reads them only for a filter, and their entries only if some of those are outdated.</summary>
+    /// <summary>
+    /// Counts the records. It reads them only for a filter, and their entries only if some of those are outdated.
+    /// </summary>
     public static async ValueTask<long> CountAsync(Selection<TKey, TValue> selection, CancellationToken ct)
     {
         RangeQuery first = selection.Filter is null
@@ -109,7 +135,10 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         return count;
     }
 
-    /// <summary>Whether the range has a further record or entry. It reads no record of an index, so a filter may leave that out.</summary>
+    /// <summary>
+    /// Returns whether the range has a further record or index entry. It does not apply the filter, which may still
+    /// leave that record out.
+    /// </summary>
     public async ValueTask<bool> HasNextAsync(CancellationToken ct)
     {
         while (next == pairs.Count && rest is { } query)
@@ -132,7 +161,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
             }
 
             KeyValue pair = pairs[next++];
-            KeyValue stored = selection.Index is null ? pair : fetched.Dequeue() ?? throw Misfit();
+            KeyValue stored = selection.Index is null ? pair : fetched.Dequeue() ?? throw ReportWrongEntry();
             if (Read(pair, stored) is { } record)
             {
                 LastKey = pair.Key;
@@ -172,7 +201,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         }
     }
 
-    /// <summary>Goes on with the pairs of a step.</summary>
+    /// <summary>Makes a step the current one, and prepares the query of the step after it.</summary>
     private void Enter(RangeQuery query, RangeResult step)
     {
         pairs = view.Overlay?.Correct(step) ?? step.KeyValues;
@@ -183,7 +212,7 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
     /// <summary>Reads the records of the next entries together.</summary>
     private async ValueTask FetchAsync(CancellationToken ct)
     {
-        if (reader.Transaction is { Set.Count: > ManyConditions } run)
+        if (reader.Transaction is { Set.Count: > MaxConditionsBeforeCover } run)
         {
             await run.CoverAsync(reader.Store, Map.Indexes.Keys.Records).ConfigureAwait(false);
         }
@@ -197,22 +226,26 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         fetched = new(await reader.GetFirstAsync(keys, Revision, ct).ConfigureAwait(false));
     }
 
-    /// <summary>Returns null if the filter leaves the record out.</summary>
-    /// <exception cref="LoomException">IndexNotBuilt: the selector does not give the entry, so others may be missing.</exception>
+    /// <summary>
+    /// Deserializes a record, and checks it against its index entry. It returns null if the filter leaves the record
+    /// out.
+    /// </summary>
+    /// <exception cref="LoomException">IndexNotBuilt, if the selector does not return the entry's value. Other entries
+    /// may then be missing.</exception>
     private LoomRecord<TKey, TValue>? Read(KeyValue pair, KeyValue record)
     {
         recordsRead++;
         string id = Map.IdOf(record);
         TValue value = Map.ReadValue(id, record);
-        if (selection.Index is { } index && !Gives(index, id, value, pair.Key.Span))
+        if (selection.Index is { } index && !MatchesEntry(index, id, value, pair.Key.Span))
         {
-            throw Misfit();
+            throw ReportWrongEntry();
         }
 
         return selection.Filter?.Invoke(value) == false ? null : new(Map.ReadKey(id), value, record.ModRevision);
     }
 
-    private bool Gives(IndexLayout index, string id, TValue value, ReadOnlySpan<byte> entry)
+    private bool MatchesEntry(IndexLayout index, string id, TValue value, ReadOnlySpan<byte> entry)
     {
         ReadOnlySpan<byte> indexed = Map.Indexes.Keys.ValueInEntry(entry, index.Id, Map.Indexes.IdParts);
         foreach (ReadOnlyMemory<byte> own in Map.ValuesIn(index, id, value).Values.Each())
@@ -226,7 +259,10 @@ internal sealed class QueryRun<TKey, TValue> : IDisposable
         return false;
     }
 
-    private LoomException Misfit()
+    /// <summary>
+    /// Asks for a check of the whole index, and returns the error for an entry that does not match its record.
+    /// </summary>
+    private LoomException ReportWrongEntry()
     {
         Map.Indexes.Declaration?.Suspect(selection.Index!);
         return IndexErrors.OtherSelector(Map.Indexes, selection.Index!);

@@ -3,10 +3,13 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>One call of a <see cref="CommitLoop"/>, as the <see cref="CommitQueue"/> and its groups know it.</summary>
+/// <summary>
+/// Holds what the <see cref="CommitQueue"/> and its groups know about one call of a <see cref="CommitLoop"/>: its keys,
+/// its conflicts, its timeout, and its wait for a slot.
+/// </summary>
 internal sealed class QueuedCall(CommitLoop loop, CancellationToken token)
 {
-    /// <summary>A call gets at least so many further attempts, however short its timeout is.</summary>
+    /// <summary>The number of conflicts after which a call retries however short its timeout is.</summary>
     public const int FreeLosses = 2;
 
     private static readonly TimeSpan WaitForFreeAttempt = TimeSpan.FromSeconds(1);
@@ -17,62 +20,88 @@ internal sealed class QueuedCall(CommitLoop loop, CancellationToken token)
 
     public CancellationToken Token => token;
 
-    /// <summary>When the call began. The queue serves the oldest first.</summary>
+    /// <summary>The <see cref="Stopwatch"/> timestamp at which the call started.</summary>
     public long Began { get; } = Stopwatch.GetTimestamp();
 
-    /// <summary>The position among all calls that have waited. It is 0 before the first wait.</summary>
+    /// <summary>
+    /// The call's position among all calls that have ever waited, or 0 before its first wait. The queue serves the
+    /// lowest number first.
+    /// </summary>
     public long Number { get; set; }
 
-    /// <summary>The keys and ranges on which it meets other calls.</summary>
+    /// <summary>The keys and ranges on which the call may conflict with other calls.</summary>
     public KeyRange[] Keys { get; set; } = [];
 
-    /// <summary>How often another writer has changed what it had read.</summary>
+    /// <summary>How many conflicts the call has lost, because another writer had changed what it had read.</summary>
     public int Losses { get; set; }
 
-    /// <summary>Whether its function must read the store as it is, and so cannot follow other calls in a group.</summary>
+    /// <summary>
+    /// Whether the call must be the first of its group, because its function must read the store itself and cannot run
+    /// behind uncommitted writes.
+    /// </summary>
     public bool MustBeFirst { get; set; }
 
-    /// <summary>The size of the largest group that it may be in.</summary>
+    /// <summary>The maximum number of calls in a group that has this call.</summary>
     public int MaxGroup { get; set; } = TransactionGroup.MaxTransactions;
 
-    /// <summary>Calls share a group only if this is equal. It is null for a call that always goes alone.</summary>
+    /// <summary>
+    /// The user, the rights and the fence with which the call is sent. Only calls with equal senders share a group. It
+    /// is null for a call that always commits alone.
+    /// </summary>
     public (string? User, long Rights, FencedStore? Fence)? Sender { get; private set; }
 
-    /// <summary>Whether it still waits for a slot.</summary>
+    /// <summary>Whether the call still waits for a slot.</summary>
     public bool IsWaiting => called is { Task.IsCompleted: false } && !HasLeft;
 
-    /// <summary>A key for a message.</summary>
+    /// <summary>The call's first key, as text for an error message.</summary>
     public string Subject => Keys is [{ } first, ..] ? KeyText.Of(first.Start) : "";
 
-    /// <summary>What is left of its timeout.</summary>
+    /// <summary>The time that is left of the call's timeout.</summary>
     public TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (loop.Timeout - Stopwatch.GetElapsedTime(Began)).Ticks));
 
+    /// <summary>Whether the call's timeout is over.</summary>
     public bool IsSpent => Left == TimeSpan.Zero;
 
     private bool HasLeft { get; set; }
 
-    /// <summary>Finds out under whose rights and fence the call is sent.</summary>
+    /// <summary>Sets <see cref="Sender"/> to the user and the fence with which the call is sent.</summary>
     public void Identify()
     {
         // A job adds conditions and writes of its own, and retries by itself. An unknown user has no rights to share.
         bool hasOwnSend = loop.Send is not null && loop.Fence is null;
-        Sender =
-            hasOwnSend ? null
-            : !loop.Store.IsView ? (null, 0, loop.Fence)
-            : loop.Store.FindUser() is var (name, rights) ? (name, rights, loop.Fence)
-            : null;
+        if (hasOwnSend)
+        {
+            Sender = null;
+        }
+        else if (!loop.Store.IsView)
+        {
+            Sender = (null, 0, loop.Fence);
+        }
+        else if (loop.Store.FindUser() is var (name, rights))
+        {
+            Sender = (name, rights, loop.Fence);
+        }
+        else
+        {
+            Sender = null;
+        }
     }
 
-    /// <summary>The queue calls this under its lock when it takes the call.</summary>
+    /// <summary>Starts a new wait for a slot. The queue calls this under its lock.</summary>
     public void BeginWait() => called = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The queue calls this under its lock, and only while <see cref="IsWaiting"/>.</summary>
+    /// <summary>
+    /// Ends the wait with a slot. The queue calls this under its lock, and only while <see cref="IsWaiting"/>.
+    /// </summary>
     public void Give(GroupSlot slot) => called!.SetResult(slot);
 
-    /// <inheritdoc cref="Give"/>
+    /// <summary>
+    /// Ends the wait with an error. The queue calls this under its lock, and only while <see cref="IsWaiting"/>.
+    /// </summary>
     public void Fail(LoomException error) => called!.SetException(error);
 
-    /// <summary>The queue calls this under its lock. Returns the slot that the call was given last, which it may not have seen.</summary>
+    /// <summary>Marks the call as ended. The queue calls this under its lock.</summary>
+    /// <returns>The slot that the call was given last, which it may not have seen, or null.</returns>
     public GroupSlot? Leave()
     {
         HasLeft = true;
@@ -81,6 +110,7 @@ internal sealed class QueuedCall(CommitLoop loop, CancellationToken token)
 #pragma warning restore RS0030
     }
 
+    /// <summary>Waits until a group gives this call a slot.</summary>
     /// <exception cref="LoomException">Conflict or Overloaded, if the timeout is over.</exception>
     public async ValueTask<GroupSlot> AwaitSlotAsync()
     {

@@ -1,11 +1,14 @@
 namespace Loom.Store.Records;
 
-/// <summary>Bytes stay bytes. As JSON they would be Base64, which a caller of the untyped calls does not expect.</summary>
+/// <summary>
+/// The serializer for byte arrays and buffers, which stores them as they are. As JSON they would be Base64, which a
+/// caller of the untyped methods does not expect.
+/// </summary>
 internal sealed class RawBytes<T> : ILoomSerializer<T>, ITestsItself
 {
     private static readonly Type Kind = Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T);
 
-    /// <summary>Null: the type holds no bytes.</summary>
+    /// <summary>The serializer, or null if <typeparamref name="T"/> is not a type of bytes.</summary>
     public static readonly RawBytes<T>? Instance =
         Kind == typeof(byte[])
         || Kind == typeof(ReadOnlyMemory<byte>)
@@ -29,9 +32,21 @@ internal sealed class RawBytes<T> : ILoomSerializer<T>, ITestsItself
     public T Deserialize(ReadOnlyMemory<byte> bytes)
     {
         byte[] copy = bytes.ToArray();
-        return Kind == typeof(ReadOnlyMemory<byte>) ? (T)(object)new ReadOnlyMemory<byte>(copy)
-            : Kind == typeof(Memory<byte>) ? (T)(object)new Memory<byte>(copy)
-            : Kind == typeof(ArraySegment<byte>) ? (T)(object)new ArraySegment<byte>(copy)
-            : (T)(object)copy;
+        if (Kind == typeof(ReadOnlyMemory<byte>))
+        {
+            return (T)(object)new ReadOnlyMemory<byte>(copy);
+        }
+
+        if (Kind == typeof(Memory<byte>))
+        {
+            return (T)(object)new Memory<byte>(copy);
+        }
+
+        if (Kind == typeof(ArraySegment<byte>))
+        {
+            return (T)(object)new ArraySegment<byte>(copy);
+        }
+
+        return (T)(object)copy;
     }
 }

@@ -2,16 +2,24 @@ using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
-/// <summary>Where typed reads go: to the store, or through a transaction on it.</summary>
+/// <summary>
+/// Sends the reads of records and queries to the store, or through a transaction on it. So the same code serves inside
+/// and outside of a transaction's function.
+/// </summary>
 /// <param name="Store">The store.</param>
-/// <param name="Transaction">If it is null, the store itself finds out whether the function of a transaction is the caller.</param>
-/// <param name="At">For the reads of a write in a transaction: the place of that write.</param>
+/// <param name="Transaction">The run of the transaction. If it is null, the store itself finds out whether a
+/// transaction's function is the caller.</param>
+/// <param name="At">The position that decides which of the transaction's own writes the reads see. If it is null, they
+/// see all writes made so far.</param>
 internal readonly record struct Reader(ILoomStore Store, TransactionReads? Transaction = null, ReadPosition? At = null)
 {
-    /// <summary>The transaction as its function has it, if this reader came from there.</summary>
+    /// <summary>The transaction object that this reader came from, or null.</summary>
     public LoomTransaction? Owner { get; init; }
 
-    /// <summary>Inside a transaction, a reader that sees the writes made so far, and no later ones.</summary>
+    /// <summary>
+    /// Returns a reader that sees the writes that the transaction has made so far, and no later ones. Outside of a
+    /// transaction, it returns this reader.
+    /// </summary>
     public Reader Pinned() =>
         (Transaction ?? TransactionReads.Current) is { } run
             ? this with
@@ -22,8 +30,8 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
             : this;
 
     /// <summary>
-    /// For the next page in a transaction: a pinned reader that sees the same own writes as the page that gave the cursor. So a
-    /// loop over pages never meets a record again that it has moved.
+    /// Returns the pinned reader for the next page in a transaction, which sees the same own writes as the page that
+    /// returned the cursor. So a loop over pages never meets a record again that it has moved.
     /// </summary>
     public Reader AsAt(string? cursor) =>
         cursor is not null && Transaction?.Cursors.GetValueOrDefault(cursor) is { } first
@@ -33,17 +41,24 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
             }
             : this;
 
-    /// <summary>Remembers for <see cref="AsAt"/> which own writes this pinned reader sees, and returns the cursor.</summary>
+    /// <summary>
+    /// Remembers for <see cref="AsAt"/> which own writes this pinned reader sees, and returns the cursor.
+    /// </summary>
     public string Note(string cursor)
     {
         Transaction?.Cursors[cursor] = At!;
         return cursor;
     }
 
-    /// <summary>A pinned reader that sees only what is stored.</summary>
+    /// <summary>
+    /// Returns a copy of this pinned reader that sees only what is stored, and none of the transaction's own writes.
+    /// </summary>
     public Reader BeforeOwnWrites() => At is null ? this : this with { At = At with { Count = 0 } };
 
-    /// <summary>The writes to a range that a pinned reader sees at a revision. Call it after a read, which has waited for them.</summary>
+    /// <summary>
+    /// Returns the transaction's own writes to a range that this pinned reader sees at a revision. Call it after a
+    /// read, because a read waits until those writes are known.
+    /// </summary>
     public Operation[] OwnWritesAt(KeyRange range, Revision at)
     {
         if (Transaction is not { } run || at.Number != run.Revision)
@@ -57,23 +72,34 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
         }
     }
 
-    /// <summary>Reads the replica in this process.</summary>
+    /// <summary>Reads a key synchronously from the replica in this process.</summary>
     /// <exception cref="InvalidOperationException">The store is a client.</exception>
-    public KeyValue? GetNow(ReadOnlyMemory<byte> key) =>
-        Store is not ILoomLocalStore local ? throw TypedErrors.NoReplica()
-        : Transaction is { } run ? FirstOf(run.RangeNow(local, KeyRange.Single(key)))
-        : local.Get(key);
+    public KeyValue? GetNow(ReadOnlyMemory<byte> key)
+    {
+        if (Store is not ILoomLocalStore local)
+        {
+            throw TypedErrors.NoReplica();
+        }
 
-    /// <summary>A transaction ignores the consistency: its commit finds a stale read out.</summary>
+        return Transaction is { } run ? FirstOf(run.RangeNow(local, KeyRange.Single(key))) : local.Get(key);
+    }
+
+    /// <summary>
+    /// Reads from the store, or through the transaction. A transaction ignores <paramref name="consistency"/>, because
+    /// its commit detects a stale read.
+    /// </summary>
     public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, ReadConsistency consistency, CancellationToken ct) =>
         Transaction is null ? Store.GetAsync(key, consistency, ct) : GetAsync(key);
 
-    /// <summary>For a transaction, which has its own consistency and token.</summary>
+    /// <summary>
+    /// Reads a key through the transaction, which has its own consistency and token. The reader must have a
+    /// transaction.
+    /// </summary>
     public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key) => Transaction!.GetAsync(Store, key, At);
 
     /// <summary>
-    /// Reads a key for a caller that shows only its value to the function. Unlike other reads, it may see what an earlier
-    /// transaction of the same group has written, which has no revision yet (X4).
+    /// Reads a key for a caller that shows only its value to the function. Unlike other reads, it may see what an
+    /// earlier transaction of the same group has written, which has no revision yet (rule X4).
     /// </summary>
     public ValueTask<KeyValue?> GetValueAsync(ReadOnlyMemory<byte> key) => Transaction!.GetValueAsync(Store, key, At);
 
@@ -107,7 +133,11 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
             ? run.RangesAsync(Store, queries, At)
             : RangeBatch.ReadAsync(Store, queries, consistency, ct);
 
-    /// <summary>The pair of each key, or null, at a revision that this store has (0: that of the transaction).</summary>
+    /// <summary>
+    /// Reads several keys at a revision that this store has. The default revision is that of the transaction, or else
+    /// the store's newest.
+    /// </summary>
+    /// <returns>One element for each key, which is null if the key does not exist.</returns>
     public async ValueTask<KeyValue?[]> GetManyAsync(
         IEnumerable<byte[]> keys,
         Revision at = default,
@@ -119,8 +149,8 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     }
 
     /// <summary>
-    /// As <see cref="GetManyAsync"/>, but it ends early, after at least one key, if the values do not fit into a step of
-    /// <see cref="Scan"/>. A transaction reads them all.
+    /// Reads like <see cref="GetManyAsync"/>, but returns only the first keys, and at least one, if the values do not
+    /// fit into one step of <see cref="Scan"/>. A transaction reads them all.
     /// </summary>
     public async ValueTask<KeyValue?[]> GetFirstAsync(byte[][] keys, Revision at, CancellationToken ct)
     {
@@ -136,7 +166,7 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
         );
     }
 
-    /// <summary>Whether a range has a key, in a transaction.</summary>
+    /// <summary>Returns whether a range has any key. The reader must have a transaction.</summary>
     public async ValueTask<bool> HasAnyAsync(KeyRange range) =>
         FirstOf(
             await Transaction!.RangeAsync(Store, new(range) { Limit = 1, KeysOnly = true }, At).ConfigureAwait(false)

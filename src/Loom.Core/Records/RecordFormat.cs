@@ -2,7 +2,10 @@ using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
-/// <summary>How a map reads and writes the versions of its records.</summary>
+/// <summary>
+/// Reads and writes the values of a map's records across versions. It upgrades an older record when it is read, and can
+/// write an older version while old servers still run.
+/// </summary>
 internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
 {
     /// <summary>The version of <typeparamref name="TValue"/>, and the highest that the map reads.</summary>
@@ -10,24 +13,30 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
 
     public Func<int, ReadOnlyMemory<byte>, TValue>? Upgrade { get; init; }
 
-    /// <summary>The version that the map writes while old servers still run. Null: it writes its own.</summary>
+    /// <summary>The version that the map writes while old servers still run, or null if it writes its own.</summary>
     public OlderVersion? Older { get; init; }
 
     public TValue Read(KeyName key, ReadOnlyMemory<byte> stored)
     {
         (int version, ReadOnlyMemory<byte> bytes) = RecordVersion.Split(stored);
-        return version == Version ? Serializer.Read(key, bytes)
-            : version < Version ? Upgraded(key.ToString(), version, bytes)
-            : throw TypedErrors.NewerRecord(key.ToString(), version, Version);
+        if (version > Version)
+        {
+            throw TypedErrors.NewerRecord(key.ToString(), version, Version);
+        }
+
+        return version == Version ? Serializer.Read(key, bytes) : Upgraded(key.ToString(), version, bytes);
     }
 
-    /// <summary>The bytes to store. Unknown members stay only within one version: in another they mean something else.</summary>
+    /// <summary>
+    /// Returns the bytes to store for a record. An update keeps unknown members only if the version stays the same,
+    /// because in another version they mean something else.
+    /// </summary>
     public byte[] Write(string key, NewRecord next, KeyValue? old)
     {
         (int version, ReadOnlyMemory<byte> stored) = old is null ? default : RecordVersion.Split(old.Value);
         bool isUpdate = Updates.Continues(next.Basis, old);
 
-        // A record never goes back, because it may hold what the older version has no place for.
+        // A record never goes back to an older version, because it may hold data for which that version has no place.
         if (Older is not { } older || version > older.Version)
         {
             return RecordVersion.Add(

@@ -10,8 +10,10 @@ internal static class Scan
     // A caller may stop after a few records, so steps begin small. They grow, because each may be a request.
     private const int MaxStepKeys = 16_384;
 
+    /// <summary>Streams all keys and values of a range, one step after the other.</summary>
     /// <param name="reader">The store, or a transaction.</param>
-    /// <param name="query">Its limit is that of the first step. Without a revision, each step reads the newest.</param>
+    /// <param name="query">The range. Its limit is the size of the first step. If it names no revision, each step reads
+    /// the newest.</param>
     /// <param name="ct">Stops the reading.</param>
     public static async IAsyncEnumerable<KeyValue> PairsAsync(
         Reader reader,
@@ -34,7 +36,7 @@ internal static class Scan
         }
     }
 
-    /// <summary>The query of the next step. Null: this was the last one.</summary>
+    /// <summary>Returns the query of the next step, or null if this step was the last one.</summary>
     public static RangeQuery? After(RangeQuery query, RangeResult step) =>
         !step.HasMore
             ? null
@@ -44,11 +46,14 @@ internal static class Scan
                 Limit = Math.Min(2 * step.KeyValues.Count, MaxStepKeys),
             };
 
-    /// <summary>What is left of a range after one of its keys.</summary>
+    /// <summary>Returns the part of a range that comes after one of its keys, in the direction of the scan.</summary>
     public static KeyRange Behind(KeyRange range, ReadOnlyMemory<byte> key, bool isDescending) =>
         isDescending ? range with { End = key } : range with { Start = (byte[])[.. key.Span, 0] };
 
-    /// <summary>Reads as many pairs as fit into a step, and then the other queries, all at one revision.</summary>
+    /// <summary>
+    /// Reads one step of a range, and the <paramref name="others"/> with it, all at one revision. If the values are too
+    /// large for a step, it retries with fewer keys.
+    /// </summary>
     public static async ValueTask<RangeResult[]> StepAsync(
         Reader reader,
         RangeQuery query,

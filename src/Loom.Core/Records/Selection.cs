@@ -14,25 +14,40 @@ internal sealed record Selection<TKey, TValue>(Writer Writer, MapLayout<TKey, TV
 
     public bool IsDescending { get; init; }
 
-    /// <summary>Which of the range's records count. Null takes all.</summary>
+    /// <summary>The predicate that a record must pass, or null if all records of the range count.</summary>
     public Func<TValue, bool>? Filter { get; init; }
 
     public ReadConsistency Consistency { get; init; } = ReadConsistency.Linearizable;
 
-    /// <summary>The revision to read; 0: the newest that the consistency gives.</summary>
+    /// <summary>The revision to read. The default reads the newest one that <see cref="Consistency"/> allows.</summary>
     public Revision At { get; init; }
 
-    /// <summary>A read by a lease waits only for its own keys (G7), and the revision must be as fresh for all later steps.</summary>
-    public ReadConsistency FirstStepConsistency =>
-        At.Number > 0 ? ReadConsistency.AtLeast(At)
-        : Consistency.IsLinearizable ? Consistency with { Scope = Scope }
-        : Consistency;
+    /// <summary>
+    /// The consistency of the first step, which decides the revision of all steps. Under a read lease, a read waits
+    /// only for writes to its own keys (rule G7), so a linearizable first step names all keys that later steps may
+    /// read.
+    /// </summary>
+    public ReadConsistency FirstStepConsistency
+    {
+        get
+        {
+            if (At.Number > 0)
+            {
+                return ReadConsistency.AtLeast(At);
+            }
 
-    /// <summary>All keys that the query may read. A record may change while its entry of the index stays.</summary>
+            return Consistency.IsLinearizable ? Consistency with { Scope = Scope } : Consistency;
+        }
+    }
+
+    /// <summary>
+    /// All keys that the query may read. For an index they include all records, because a record may change while its
+    /// entry stays the same.
+    /// </summary>
     private KeyRange[] Scope =>
         Index is null ? [Range] : [Range, Map.Indexes.Keys.Records, Map.Indexes.Keys.IndexStates];
 
-    /// <summary>The query of the first step.</summary>
+    /// <summary>Returns the query of the first step, which reads at most this many keys.</summary>
     public RangeQuery Query(int keys) =>
         new(Range)
         {

@@ -1,11 +1,13 @@
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Keeps a declared map from using an index whose entries came from another selector. The id of an index notices a change
-/// of the selector's own text, but not one inside a method that it calls. So before its first query or write, the map
-/// compares the first records with their entries. If they differ, its calls wait until the index is rebuilt.
+/// Keeps a declared map from using an index whose entries came from another selector. The id of an index notices a
+/// change of the selector's own text, but not one inside a method that it calls. So before its first query or write,
+/// the map compares the first records with their entries. If they differ, its calls wait until the index is rebuilt.
 /// </summary>
-/// <remarks>This sees a change that affects most records. The process that maintains the index compares all of them.</remarks>
+/// <remarks>
+/// This check finds a change that affects most records. The process that maintains the index compares all of them.
+/// </remarks>
 internal sealed class SelectorCheck(ILoomStore store, MapIndexes map)
 {
     private readonly Lock gate = new();
@@ -15,9 +17,17 @@ internal sealed class SelectorCheck(ILoomStore store, MapIndexes map)
     /// <summary>Raised when an index should be compared with all records.</summary>
     public event Action? Suspected;
 
-    /// <exception cref="LoomException">IndexNotBuilt, if an index still does not fit when the map's timeout is over.</exception>
+    /// <summary>
+    /// Waits until the first records of the map match their entries in each built index. After its first success, it
+    /// returns at once.
+    /// </summary>
+    /// <exception cref="LoomException">IndexNotBuilt, if an index still does not fit when the map's timeout is
+    /// over.</exception>
     public ValueTask RequireAsync(CancellationToken ct) => hasPassed ? ValueTask.CompletedTask : WaitAsync(ct);
 
+    /// <summary>
+    /// Marks an index as one whose entries may be wrong, and asks for its comparison with all records.
+    /// </summary>
     public void Suspect(IndexLayout index)
     {
         index.IsSuspect = true;
@@ -26,7 +36,7 @@ internal sealed class SelectorCheck(ILoomStore store, MapIndexes map)
 
     private async ValueTask WaitAsync(CancellationToken ct)
     {
-        // These reads are no part of a transaction whose function has called.
+        // These reads are not part of the transaction whose function may be the caller.
         TransactionReads.Enter(null);
         Backoff backoff = new(map.Timeout);
         while (await Shared().WaitAsync(ct).ConfigureAwait(false) is { } misfit)
@@ -40,15 +50,25 @@ internal sealed class SelectorCheck(ILoomStore store, MapIndexes map)
         hasPassed = true;
     }
 
-    /// <summary>All callers that come while a check runs share it.</summary>
+    /// <summary>
+    /// Returns the check that is running, or starts a new one. All callers that arrive during a check share it.
+    /// </summary>
     private Task<IndexLayout?> Shared()
     {
         lock (gate)
         {
-            return check = check is { IsCompleted: false } ? check : Task.Run(FindMisfitAsync);
+            if (check is not { IsCompleted: false })
+            {
+                check = Task.Run(FindMisfitAsync);
+            }
+
+            return check;
         }
     }
 
+    /// <summary>
+    /// Returns an index in which one of the first records differs from its entries, or null if there is none.
+    /// </summary>
     private async Task<IndexLayout?> FindMisfitAsync()
     {
         Model.StoredIndex[] stored =

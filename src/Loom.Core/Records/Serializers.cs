@@ -2,11 +2,15 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Records;
 
-/// <summary>What all typed calls ask of a serializer.</summary>
+/// <summary>Wraps the calls of a serializer with the checks and error messages that all typed calls need.</summary>
 internal static class Serializers
 {
-    /// <summary>Serializes a value, unless it is one that a caller passes only by mistake.</summary>
-    /// <exception cref="NotSupportedException">The value would not come back as it is. The message names the member.</exception>
+    /// <summary>
+    /// Serializes a value. It refuses values that a caller passes only by mistake: null, a cancellation token or a
+    /// task.
+    /// </summary>
+    /// <exception cref="NotSupportedException">The value would not come back as it is. The message names the
+    /// member.</exception>
     public static byte[] Write<T>(this ILoomSerializer<T> serializer, T value)
     {
         if (value is null)
@@ -37,8 +41,8 @@ internal static class Serializers
     }
 
     /// <summary>
-    /// Serializes the value of a key or a map. It also refuses Loom's own results, which are fine elsewhere: the step of
-    /// a job may return one.
+    /// Serializes the value of a key or a map. It also refuses Loom's own results, which are fine elsewhere: the step
+    /// of a job may return one.
     /// </summary>
     public static byte[] WriteRecord<T>(this ILoomSerializer<T> serializer, T value) =>
         !typeof(T).IsValueType && value is ILoomResult or IEnumerable<KeyValue>
@@ -69,10 +73,15 @@ internal static class Serializers
 /// <summary>A serializer that can tell which members of a stored value its type does not know.</summary>
 internal interface IKeepsUnknown
 {
-    /// <summary>The bytes that an update stores: those of the new value, with the unknown members of the stored one.</summary>
+    /// <summary>
+    /// Returns the bytes that an update stores: those of the new value, with the unknown members of the stored one.
+    /// </summary>
     /// <exception cref="LoomException">OutdatedMap: a member cannot be kept.</exception>
     byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next);
 }
 
-/// <summary>Marks Loom's own serializers, which return only bytes that come back as the value. All others are tested outside.</summary>
+/// <summary>
+/// Marks Loom's own serializers, which check by themselves that their bytes come back as the value.
+/// <see cref="Serializers"/> does that test for all others.
+/// </summary>
 internal interface ITestsItself;

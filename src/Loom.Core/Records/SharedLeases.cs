@@ -3,23 +3,29 @@ using Loom.Store.Model;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Leases for puts with a time to live. Puts that end at about the same time share one. A lease for each put would
-/// double the writes, and a cluster holds only 500,000.
+/// Provides the leases for puts with a time to live. Puts that expire at about the same time share one lease, because a
+/// lease for each put would double the writes, and a cluster holds only 500,000.
 /// </summary>
 /// <remarks>
-/// Each user has its own: a user may use a lease only with rights to all of its keys. The store ends such a lease with
-/// its last key (<see cref="LeaseTraits.EndsWithKeys"/>), which any process may overwrite or delete. So a lease that is
-/// known here may be gone. The put is then refused as a whole, and takes another lease.
+/// Each user has separate leases, because a user may use a lease only with rights to all of its keys. The store ends
+/// such a lease with its last key (<see cref="LeaseTraits.EndsWithKeys"/>), which any process may overwrite or delete.
+/// So a lease that is known here may be gone. The put is then refused as a whole, and takes another lease.
 /// </remarks>
 internal sealed class SharedLeases
 {
-    /// <summary>The keys of a lease are deleted in one step, for which all writes wait.</summary>
+    /// <summary>
+    /// The maximum number of puts that share a lease. Its keys are deleted in one step, for which all other writes
+    /// wait.
+    /// </summary>
     public const int MaxPuts = 1000;
 
-    /// <summary>Beyond this the oldest lease is not shared any more. It still ends on time.</summary>
+    /// <summary>
+    /// The maximum number of leases that are offered for sharing. Beyond it the oldest is no longer shared, but it
+    /// still ends on time.
+    /// </summary>
     private const int MaxKnown = 1024;
 
-    /// <summary>How often a write takes a lease, if each turns out to be gone.</summary>
+    /// <summary>The maximum number of leases that one write tries, if each turns out to be gone.</summary>
     public const int MaxTries = 3;
 
     private static readonly PerUser<SharedLeases> OfUsers = new(static () => new SharedLeases());
@@ -29,8 +35,8 @@ internal sealed class SharedLeases
 
     /// <summary>Runs a write with a lease that ends no earlier than the time to live from now.</summary>
     /// <remarks>
-    /// Only writes to the same <paramref name="map"/> share a lease; the empty name stands for plain keys. An update puts
-    /// index entries under the record's lease, and its user may have rights to that map alone.
+    /// Only writes to the same <paramref name="map"/> share a lease, because a user may have rights to that map alone.
+    /// The empty name stands for plain keys.
     /// </remarks>
     public static async Task<T> WriteAsync<T>(
         ILoomStore store,
@@ -58,15 +64,18 @@ internal sealed class SharedLeases
     }
 
     /// <summary>
-    /// The leases among which one try of a write chooses. The last try shares none with other writes, because their keys
-    /// could come and go before it arrives, and so end that lease too.
+    /// Returns the set of leases from which one try of a write chooses. The last try shares no lease with other writes,
+    /// because their keys could come and go before it arrives, and so end that lease too.
     /// </summary>
     /// <param name="store">The store of the write.</param>
     /// <param name="lostLeases">How many earlier tries of this write have found their lease gone.</param>
     public static SharedLeases For(ILoomStore store, int lostLeases) =>
         lostLeases < MaxTries - 1 ? OfUsers.Of(store) : new SharedLeases();
 
-    /// <summary>The lease for one put. With <paramref name="traits"/>, a worker lets it use the reserve.</summary>
+    /// <summary>
+    /// Returns the lease for one put, and grants a new one if no known lease fits. With <paramref name="traits"/>, a
+    /// job worker lets the lease use the reserve of leases.
+    /// </summary>
     public async ValueTask<LeaseId> TakeAsync(
         ILoomStore store,
         string map,
@@ -81,7 +90,10 @@ internal sealed class SharedLeases
         return await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
     }
 
-    /// <summary>The lease has ended with its last key, by a revocation, or while a write waited. Nothing was applied.</summary>
+    /// <summary>
+    /// Stops sharing a lease that a write has found gone. It has ended with its last key, by a revocation, or while the
+    /// write waited.
+    /// </summary>
     public static void Forget(ILoomStore store, LeaseId id)
     {
         SharedLeases leases = OfUsers.Of(store);
@@ -92,8 +104,9 @@ internal sealed class SharedLeases
     }
 
     /// <summary>
-    /// A new lease has one slack more than asked, and a known one may have two. So a new lease ends at least one
-    /// slack away from all others of its map, whatever times the callers ask for.
+    /// Returns a known lease that ends at about the right time, or creates one. The slack is 1 % of the time to live,
+    /// and at least a second. A new lease lasts one slack longer than asked, and a known one may last two. So a new
+    /// lease ends at least one slack away from all others of its map, whatever times the callers ask for.
     /// </summary>
     private Shared Take(ILoomStore store, string map, double seconds, LeaseTraits traits, long clusterTime)
     {
@@ -115,12 +128,11 @@ internal sealed class SharedLeases
                     known.RemoveAt(0);
                 }
 
-                known.Add(
-                    lease = new Shared(Math.Ceiling(seconds + slack), now, own => GrantAsync(store, own, traits))
-                    {
-                        Map = map,
-                    }
-                );
+                lease = new Shared(Math.Ceiling(seconds + slack), now, own => GrantAsync(store, own, traits))
+                {
+                    Map = map,
+                };
+                known.Add(lease);
             }
 
             if (++lease.Puts == MaxPuts)
@@ -132,7 +144,10 @@ internal sealed class SharedLeases
         }
     }
 
-    /// <summary>No caller's token cancels it: others wait for the same grant. The store's timeout bounds it.</summary>
+    /// <summary>
+    /// Grants a shared lease. No caller's token cancels the grant, because other callers wait for it too. The store's
+    /// timeout bounds it.
+    /// </summary>
     private async Task<LeaseId> GrantAsync(ILoomStore store, Shared lease, LeaseTraits traits)
     {
         try
@@ -186,20 +201,21 @@ internal sealed class SharedLeases
 
         public double Seconds { get; }
 
-        /// <summary>Lazy, so that the grant does not begin under the lock.</summary>
+        /// <summary>The grant of the lease. It is lazy, so that the grant does not start under the lock.</summary>
         public Lazy<Task<LeaseId>> Id { get; }
 
         public int Puts { get; set; }
 
-        /// <summary>The id. It is <see cref="LeaseId.None"/> while the grant is under way.</summary>
+        /// <summary>The id of the lease, or <see cref="LeaseId.None"/> while the grant is under way.</summary>
         public LeaseId Granted { get; set; }
 
-        /// <summary>Cluster time, ns; null while the grant is under way.</summary>
+        /// <summary>The cluster time of the grant in nanoseconds, or null while the grant is under way.</summary>
         public long? GrantedAt { get; set; }
 
         /// <summary>
-        /// Seconds that the lease has at least. Cluster time runs at most at real speed, so the store's clock is on
-        /// the safe side. That clock misses a pause of the whole virtual machine: cluster time shows it.
+        /// Returns how many seconds the lease has left at least. Cluster time runs at most at real speed, so counting
+        /// by the store's clock is on the safe side. But that clock misses a pause of the whole virtual machine, which
+        /// cluster time shows. So the larger of the two elapsed times counts.
         /// </summary>
         public double Left(TimeSpan now, long clusterTime) =>
             Seconds - Math.Max((now - askedAt).TotalSeconds, (clusterTime - (GrantedAt ?? clusterTime)) / 1e9);

@@ -6,21 +6,25 @@ using Loom.Store.Values;
 
 namespace Loom.Store.Records;
 
-/// <summary>The serializer of a type by the JSON options of a store. Bytes always stay as they are.</summary>
+/// <summary>
+/// Finds and caches the serializer for a type, by the JSON options of a store. Bytes are always stored as they are.
+/// </summary>
 internal static class StoreJson
 {
     private const string OnlyWithReflection = "The trimmer removes this branch where JSON may not use reflection.";
 
     /// <summary>
-    /// For a key outside of a map. Text is its UTF-8 bytes there, so that other clients and the configuration read what
-    /// the caller wrote.
+    /// Returns the serializer for a key outside of a map. There a string is stored as its UTF-8 bytes, so that other
+    /// clients and the configuration read what the caller wrote.
     /// </summary>
     public static ILoomSerializer<T> OfPlainKey<T>(ILoomStore store) =>
         Text.Instance as ILoomSerializer<T>
         ?? (Known<T>.MayBeText ? new TextOrJson<T>(store.JsonOptions) : Of<T>(store.JsonOptions));
 
-    /// <param name="options">They become read-only. Null: the defaults.</param>
-    /// <exception cref="NotSupportedException">The program has no reflection, and the options do not know the type.</exception>
+    /// <summary>Returns the JSON serializer for a type, or the one that copies bytes.</summary>
+    /// <param name="options">The options, which become read-only, or null for the defaults.</param>
+    /// <exception cref="NotSupportedException">The program has no reflection, and the options do not know the
+    /// type.</exception>
     public static ILoomSerializer<T> Of<T>(JsonSerializerOptions? options) =>
         RawBytes<T>.Instance
         ?? (options is null ? Known<T>.Default ??= Make<T>(null) : Known<T>.ByOptions.GetValue(options, Make<T>));
@@ -77,8 +81,9 @@ internal static class StoreJson
     }
 
     /// <summary>
-    /// For a static type such as <see cref="object"/>. The value itself decides, so that a string is stored as text
-    /// however the caller's variable is declared. A plain key has no type of its own, so a reader may ask for the real one.
+    /// The serializer for a static type that may hold a string, such as <see cref="object"/>. The value itself decides
+    /// the format, so that a string is stored as text however the caller's variable is declared. A plain key has no
+    /// type of its own, so a reader may ask for the value's real type.
     /// </summary>
     private sealed class TextOrJson<T>(JsonSerializerOptions? options) : ILoomSerializer<T>, ITestsItself
     {

@@ -4,12 +4,12 @@ using Loom.Store.Transactions;
 namespace Loom.LowLevel;
 
 /// <summary>
-/// Builds a <see cref="Transaction"/> for <c>TransactAsync</c> in reading order: the conditions, the operations for when
-/// they all hold, and after <see cref="Otherwise"/> the operations for when one does not. It reads nothing itself.
+/// Builds a <see cref="Transaction"/> for <c>TransactAsync</c> in reading order: the conditions, the operations for
+/// when they all hold, and after <see cref="Otherwise"/> the operations for when one does not. It reads nothing itself.
 /// </summary>
 /// <remarks>
-/// Its values are text or bytes, as in etcd. For typed values and maps, use <c>CommitAsync</c>, which keeps indexes right,
-/// and keeps the JSON properties that your type does not know.
+/// Its values are text or bytes, as in etcd. For typed values and maps, use <c>CommitAsync</c>, which keeps indexes
+/// right, and keeps the JSON properties that your type does not know.
 /// </remarks>
 public sealed class TransactionBuilder
 {
@@ -35,7 +35,9 @@ public sealed class TransactionBuilder
         return this;
     }
 
-    /// <summary>Begins the other branch: the operations from here on are applied if a condition does not hold.</summary>
+    /// <summary>
+    /// Begins the other branch: the operations from here on are applied if a condition does not hold.
+    /// </summary>
     public TransactionBuilder Otherwise()
     {
         isInFailureBranch = true;
@@ -57,14 +59,14 @@ public sealed class TransactionBuilder
     public TransactionBuilder Delete(KeyRange range) => Add(new DeleteOperation(range));
 
     /// <summary>
-    /// Adds the read of one key to the current branch. The store makes it when it applies the transaction, and returns a
-    /// <see cref="RangeResult"/> for it in <see cref="TransactionResult.Results"/>.
+    /// Adds the read of one key to the current branch. The store makes it when it applies the transaction, and returns
+    /// a <see cref="RangeResult"/> for it in <see cref="TransactionResult.Results"/>.
     /// </summary>
     public TransactionBuilder AddRead(string key) => AddRead(KeyRange.Single(key));
 
     /// <summary>
-    /// Adds the read of a range to the current branch. The store makes it when it applies the transaction, and returns a
-    /// <see cref="RangeResult"/> for it in <see cref="TransactionResult.Results"/>.
+    /// Adds the read of a range to the current branch. The store makes it when it applies the transaction, and returns
+    /// a <see cref="RangeResult"/> for it in <see cref="TransactionResult.Results"/>.
     /// </summary>
     public TransactionBuilder AddRead(RangeQuery query) => Add(new RangeOperation(query));
 

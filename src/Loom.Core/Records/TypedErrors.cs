@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Loom.Store.Records;
 
-/// <summary>Faults of typed records: code, cause, outcome, fix, in that order.</summary>
+/// <summary>
+/// Creates the errors about typed records. Each message gives the code, the cause, the outcome and the fix, in that
+/// order.
+/// </summary>
 internal static class TypedErrors
 {
     public static LoomException Exists(string key) =>
@@ -87,7 +90,10 @@ internal static class TypedErrors
             $"This call waited too long behind other callers that change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
         );
 
-    /// <summary>A step before the write failed. Whatever became of that step, the write itself was never sent.</summary>
+    /// <summary>
+    /// Creates the error for a step that has failed before a write, such as the grant of its lease. Whatever became of
+    /// that step, the write itself was never sent.
+    /// </summary>
     public static LoomException NotSent(string step, LoomException inner) =>
         new(
             inner.Code,

@@ -3,14 +3,19 @@ using System.Runtime.CompilerServices;
 namespace Loom.Store.Records;
 
 /// <summary>Turns the events of a watch into typed changes.</summary>
-/// <param name="readKey">The key of a pair.</param>
-/// <param name="readValue">The value of a pair.</param>
+/// <param name="readKey">Decodes the key of a stored record.</param>
+/// <param name="readValue">Deserializes the value of a stored record.</param>
 internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Func<KeyValue, TValue> readValue)
 {
-    /// <summary>Is told of each event that is left out, with the reason why it cannot be read.</summary>
+    /// <summary>
+    /// A callback for each event that is left out because it cannot be read. It gets the record and the error.
+    /// </summary>
     public Action<KeyValue, LoomException>? Skipped { get; init; }
 
-    /// <summary>Not an iterator itself: the watch begins at the call, not at the first read.</summary>
+    /// <summary>
+    /// Starts a watch, and returns its typed changes. This is not an iterator itself, so that the watch starts at the
+    /// call, and not at the first read.
+    /// </summary>
     public IAsyncEnumerable<LoomChange<TKey, TValue>> Open(
         ILoomStore store,
         KeyRange range,
@@ -19,8 +24,9 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
     ) => ReadAsync(store, store.WatchAsync(new WatchQuery(range) { From = from, IncludePrevious = true }, ct), ct);
 
     /// <summary>
-    /// Returns the change of an event, or null if it cannot be read and its record has been corrected since. History never
-    /// changes, so a reader could otherwise never get past that event. The correction follows as an event of its own.
+    /// Returns the change of an event, or null if it cannot be read and its record has been corrected since. History
+    /// never changes, so a reader could otherwise never get past that event. The correction follows as an event of its
+    /// own.
     /// </summary>
     /// <exception cref="LoomException">UnreadableRecord or OutdatedMap, while the record is not corrected.</exception>
     public async ValueTask<LoomChange<TKey, TValue>?> ChangeOfAsync(
@@ -96,7 +102,7 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
         }
         catch (LoomException error) when (IsUnreadable(error))
         {
-            // The put that mends an unreadable record must not end the watch.
+            // The put that fixes an unreadable record must not end the watch.
             return null;
         }
     }

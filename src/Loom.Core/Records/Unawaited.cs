@@ -5,8 +5,9 @@ using Loom.Store.Transactions;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// Recognizes a forgotten <c>await</c>, which compiles wherever a call takes a value of any type. On a replica such code
-/// often works, because a local read completes at once. Through a client it would lose its writes, so it is always refused.
+/// Recognizes a forgotten <c>await</c>, which compiles wherever a call takes a value of any type. On a replica such
+/// code often works, because a local read completes at once. Through a client it would lose its writes, so it is always
+/// refused.
 /// </summary>
 internal static class Unawaited
 {
@@ -20,12 +21,15 @@ internal static class Unawaited
         typeof(ConfiguredValueTaskAwaitable<>),
     ];
 
-    /// <summary>Whether a value is a task of any kind, or a collection of tasks.</summary>
+    /// <summary>Returns whether a value is a task of any kind, or a collection of tasks.</summary>
     public static bool IsTask<T>(T value) =>
         Known<T>.IsTask || (Known<T>.MayHideTask && value is not null && IsTask(value.GetType()));
 
-    /// <summary>Returns the result of a transaction's function, unless it stands for work that has not been done yet.</summary>
-    /// <exception cref="ArgumentException">It is a task, or a lazy sequence, whose elements are made only when it is read.</exception>
+    /// <summary>
+    /// Returns the result of a transaction's function, unless it stands for work that has not been done yet.
+    /// </summary>
+    /// <exception cref="ArgumentException">It is a task, or a lazy sequence, whose elements are made only when it is
+    /// read.</exception>
     public static T RequireFinished<T>(T result)
     {
         if (IsTask(result))

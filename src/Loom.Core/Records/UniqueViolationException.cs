@@ -1,8 +1,8 @@
 namespace Loom;
 
 /// <summary>
-/// Two records have the same value in a unique index (<see cref="LoomErrorCode.UniqueViolation"/>). If a write throws it,
-/// nothing was applied. Look at <see cref="IndexName"/> to tell the user which field is taken.
+/// Two records have the same value in a unique index (<see cref="LoomErrorCode.UniqueViolation"/>). If a write throws
+/// it, nothing was applied. Look at <see cref="IndexName"/> to tell the user which field is taken.
 /// </summary>
 /// <example>
 /// <code>
@@ -40,8 +40,8 @@ public sealed class UniqueViolationException : LoomException
     public string IndexName { get; }
 
     /// <summary>
-    /// For each value, the keys of the records that share it, boxed in the map's key type. A write has one such group: its
-    /// own record, and then the other one. A rebuild has all groups, up to 100,000 records.
+    /// For each value, the keys of the records that share it, boxed in the map's key type. A write has one such group:
+    /// its own record, and then the other one. A rebuild has all groups, up to 100,000 records.
     /// </summary>
     public IReadOnlyList<IReadOnlyList<object>> Duplicates { get; }
 }

@@ -3,15 +3,23 @@ using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
 
-/// <summary>Reads a value in a transaction, and returns the write that replaces it with the result of a function.</summary>
+/// <summary>
+/// Builds updates. An update reads a value in a transaction, and replaces it with the result of a function. Unlike a
+/// blind put, it keeps the key's lease and the members that its type does not know.
+/// </summary>
+/// <remarks>
+/// The <em>basis</em> of a write is the revision of the stored value from which the caller has derived the new one. A
+/// blind put has the basis 0.
+/// </remarks>
 internal static class Updates
 {
-    /// <summary>The basis of a write that continues whatever is stored.</summary>
+    /// <summary>The basis of a write that is an update of whatever is stored.</summary>
     public const long AnyRevision = -1;
 
     /// <summary>
-    /// Whether a write is an update of this pair, and so keeps the members that its type does not know. A blind put has
-    /// the basis 0. With another revision as its basis, the write's own condition fails.
+    /// Returns whether a write with this basis is an update of <paramref name="old"/>, and so keeps the members that
+    /// its type does not know. A blind put, whose basis is 0, is not. Nor is a write that is based on another revision,
+    /// whose own condition will fail.
     /// </summary>
     public static bool Continues(long basis, [NotNullWhen(true)] KeyValue? old) =>
         old is { ModRevision.Number: var revision }
@@ -19,8 +27,9 @@ internal static class Updates
         && (basis == AnyRevision || basis == revision || revision == OwnWrites.Uncommitted);
 
     /// <summary>
-    /// Whether a put that names no lease keeps the one of the stored key. An update does, or it would make a session immortal.
-    /// The put does not name that lease, because for this a user needs rights to all keys that share it.
+    /// Returns whether a put that names no lease keeps the lease of the stored key. An update does, because otherwise a
+    /// session would never expire. The put does not name that lease, because a user would then need rights to all keys
+    /// that share it.
     /// </summary>
     public static bool KeepsLease(long basis, KeyValue? old) => Continues(basis, old) && old.Lease != LeaseId.None;
 
@@ -43,6 +52,7 @@ internal static class Updates
         }
     }
 
+    /// <summary>Reads a plain key and runs the update function. It returns the write and the new value.</summary>
     public static async ValueTask<(Operation Write, T? Next)> OfKeyAsync<T>(
         Reader reader,
         byte[] key,
@@ -68,6 +78,7 @@ internal static class Updates
         return (write, value);
     }
 
+    /// <summary>Reads a record of a map and runs the update function. It returns the write and the new value.</summary>
     public static async ValueTask<(Operation Write, TValue? Next)> OfRecordAsync<TKey, TValue>(
         Reader reader,
         MapLayout<TKey, TValue> map,

@@ -1,10 +1,10 @@
 namespace Loom.Store.Records;
 
-/// <summary>Where typed writes go: to the store, or through a fence on it.</summary>
-/// <param name="Keys">Takes the writes.</param>
+/// <summary>Sends typed writes to the store, or through a fence on it.</summary>
+/// <param name="Keys">The store or the fence that takes the writes.</param>
 internal readonly record struct Writer(ILoomKeys Keys)
 {
-    /// <summary>Takes the reads and grants the leases, which need no fence.</summary>
+    /// <summary>The store without a fence. It serves reads and grants leases, which need no fence.</summary>
     public ILoomStore Store => Keys.Unfenced;
 
     /// <summary>How long a write that reads first may wait for other callers of its key, and retry.</summary>
@@ -12,6 +12,7 @@ internal readonly record struct Writer(ILoomKeys Keys)
 
     public FencedStore? Fence => Keys as FencedStore;
 
+    /// <summary>The settings of the retry loop for a write that reads first, with the fence if there is one.</summary>
     public CommitLoop Loop =>
         new(Store, Keys is FencedStore fence ? (built, ct) => new(fence.TransactAsync(built, null, ct)) : null)
         {
@@ -22,8 +23,9 @@ internal readonly record struct Writer(ILoomKeys Keys)
     public static Writer Of(ILoomKeys store) => new(store ?? throw new ArgumentNullException(nameof(store)));
 
     /// <summary>
-    /// Refuses a write that the function of a transaction makes beside that transaction. The store checks that too. But
-    /// a write that first waits for a lease or a turn may reach the store only after the function has returned.
+    /// Throws if the caller is a transaction's function, which must write through its transaction. The store checks
+    /// that too. But a write that first waits for a lease or a turn may reach the store only after the function has
+    /// returned.
     /// </summary>
     public void ThrowIfInTransaction() => TransactionReads.ThrowIfInside(Store);
 }

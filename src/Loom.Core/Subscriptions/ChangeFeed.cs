@@ -1,12 +1,13 @@
 namespace Loom.Store.Subscriptions;
 
 /// <summary>
-/// A watch that reads one batch ahead. So a subscription can tell whether it has caught up, and can join the batches that
-/// arrived while its target was busy into one.
+/// A watch that reads one batch ahead. So a subscription can tell whether it has caught up, and can join the batches
+/// that arrived while its target was busy into one.
 /// </summary>
 internal sealed class ChangeFeed : IAsyncDisposable
 {
-    // No further batch of the watch is added beyond these. One transaction is never split, however large it is.
+    // A joined batch takes no further batch of the watch beyond these sizes. One transaction is never split, however
+    // large it is.
     private const int EnoughEvents = 1000;
     private const int EnoughBytes = 4 << 20;
 
@@ -32,7 +33,10 @@ internal sealed class ChangeFeed : IAsyncDisposable
     /// <summary>Whether <see cref="TakeAsync"/> would return without waiting.</summary>
     public bool IsReady => next.IsCompletedSuccessfully;
 
-    /// <summary>Waits for changes or for a report of progress. It throws what ends the watch.</summary>
+    /// <summary>
+    /// Waits for changes or for a report of progress, and returns the batches that have arrived as one. It throws the
+    /// error that ends the watch.
+    /// </summary>
     public async ValueTask<WatchBatch> TakeAsync()
     {
         List<WatchEvent> events = [];

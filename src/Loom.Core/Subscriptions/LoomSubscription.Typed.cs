@@ -4,15 +4,16 @@ using Loom.Store.Subscriptions;
 namespace Loom;
 
 /// <summary>
-/// Keeps another system, the target, up to date with a map: a SQL table, a search index or a topic. The target first gets
-/// a copy of all records, and then each change in order. One process of the fleet runs the subscription at a time.
+/// Keeps another system, the target, up to date with a map: a SQL table, a search index or a topic. The target first
+/// gets a copy of all records, and then each change in order. One process of the fleet runs the subscription at a time.
 /// Derive from this class, and register it with <c>AddSubscription</c> or call <c>RunAsync</c>.
 /// </summary>
 /// <remarks>
-/// <para>The methods are called one at a time. A batch counts as handled only when its method returns. If it throws, the
-/// batch comes again after a pause, perhaps in another process.</para>
+/// <para>The methods are called one at a time. A batch counts as handled only when its method returns. If it throws,
+/// the batch comes again after a pause, perhaps in another process.</para>
 /// <para>The store remembers how far the subscription has come, and keeps the history that it still needs for
-/// <see cref="SubscriptionOptions.MaxLag"/>. If it cannot continue, for example after a restore, a new copy begins.</para>
+/// <see cref="SubscriptionOptions.MaxLag"/>. If it cannot continue, for example after a restore, a new copy
+/// begins.</para>
 /// <para>In a host, each batch gets a new instance in a new scope of services, as a web request does.</para>
 /// </remarks>
 /// <typeparam name="TKey">The type of the map's keys.</typeparam>
@@ -33,9 +34,9 @@ public abstract class LoomSubscription<
         : base((map ?? throw new ArgumentNullException(nameof(map))).Store, map.Name, name) => this.map = map;
 
     /// <summary>
-    /// Reads from the target the <see cref="SubscriptionBatch{TKey, TValue}.Position"/> that you have stored last. Loom calls
-    /// it before each batch. It shows whether a batch was applied before a crash, and whether the target or the store has
-    /// lost writes since.
+    /// Reads from the target the <see cref="SubscriptionBatch{TKey, TValue}.Position"/> that you have stored last. Loom
+    /// calls it before each batch. It shows whether a batch was applied before a crash, and whether the target or the
+    /// store has lost writes since.
     /// </summary>
     /// <returns>
     /// The position, or null if none is stored yet. A target that cannot store one returns
@@ -44,15 +45,16 @@ public abstract class LoomSubscription<
     public abstract Task<string?> GetPositionAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Prepares the target for a copy of all records, and stores the batch's position. The batch has no changes. The target
-    /// may hold rows that the map no longer has, and no delete will come for them. So delete all rows now, or mark them and
-    /// delete those that are still marked at <see cref="SubscriptionBatch{TKey, TValue}.EndsCopy"/>.
+    /// Prepares the target for a copy of all records, and stores the batch's position. The batch has no changes. The
+    /// target may hold rows that the map no longer has, and no delete will come for them. So delete all rows now, or
+    /// mark them and delete those that are still marked at <see cref="SubscriptionBatch{TKey, TValue}.EndsCopy"/>.
     /// </summary>
     public abstract Task BeginCopyAsync(SubscriptionBatch<TKey, TValue> batch, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Applies the changes of a batch to the target, and stores the batch's position. If both happen in one transaction of
-    /// the target, each change is applied exactly once. Otherwise store the position last, and expect a batch to come twice.
+    /// Applies the changes of a batch to the target, and stores the batch's position. If both happen in one transaction
+    /// of the target, each change is applied exactly once. Otherwise store the position last, and expect a batch to
+    /// come twice.
     /// </summary>
     /// <param name="batch">A part of the copy, or the changes of one or more whole transactions.</param>
     /// <param name="cancellationToken">Cancelled when the host stops, or when another process may take over.</param>

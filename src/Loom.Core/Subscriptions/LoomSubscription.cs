@@ -4,13 +4,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom;
 
-/// <summary>A subscription, whatever the types of its map. Derive from <see cref="LoomSubscription{TKey, TValue}"/>.</summary>
+/// <summary>
+/// A subscription, whatever the types of its map. Derive from <see cref="LoomSubscription{TKey, TValue}"/>.
+/// </summary>
 public abstract class LoomSubscription
 {
     /// <summary>
     /// What <c>GetPositionAsync</c> returns if the target has no place for a position, as a mail server has none. The
-    /// last batch may then come twice after a crash. And Loom cannot notice that the target or the cluster was set back to
-    /// an older copy of its disks while the subscription was stopped.
+    /// last batch may then come twice after a crash. And Loom cannot notice that the target or the cluster was set back
+    /// to an older copy of its disks while the subscription was stopped.
     /// </summary>
     public const string PositionNotKept = "not-kept";
 
@@ -28,10 +30,13 @@ public abstract class LoomSubscription
     internal SubscriptionKeys Keys { get; }
 
     /// <summary>
-    /// Runs the subscription in a program without a host, until the token is cancelled. Any number of processes may call
-    /// this. One of them gets the batches, and another takes over when it stops. In a host, call <c>AddSubscription</c>.
+    /// Runs the subscription in a program without a host, until the token is cancelled. Any number of processes may
+    /// call this. One of them gets the batches, and another takes over when it stops. In a host, call
+    /// <c>AddSubscription</c>.
     /// </summary>
-    /// <remarks>An exception of your methods does not end the call. It is logged, and the batch is retried with backoff.</remarks>
+    /// <remarks>
+    /// An exception of your methods does not end the call. It is logged, and the batch is retried with backoff.
+    /// </remarks>
     /// <exception cref="LoomException">PermissionDenied, or the store has closed or failed.</exception>
     /// <exception cref="ObjectDisposedException">The store was disposed of.</exception>
     public Task RunAsync(CancellationToken cancellationToken) => RunAsync(new SubscriptionOptions(), cancellationToken);

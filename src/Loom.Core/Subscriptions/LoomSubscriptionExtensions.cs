@@ -12,12 +12,13 @@ namespace Loom;
 public static class LoomSubscriptionExtensions
 {
     /// <summary>
-    /// Runs a subscription while the host runs. Register it in every process of the fleet: one of them gets the batches, and
-    /// another takes over when that one stops or dies.
+    /// Runs a subscription while the host runs. Register it in every process of the fleet: one of them gets the
+    /// batches, and another takes over when that one stops or dies.
     /// </summary>
     /// <typeparam name="T">
-    /// Your class, derived from <see cref="LoomSubscription{TKey, TValue}"/>. What its constructor asks for is injected. Each
-    /// batch gets a new instance and a new scope, so it may use scoped services such as a <c>DbContext</c>.
+    /// Your class, derived from <see cref="LoomSubscription{TKey, TValue}"/>. What its constructor asks for is
+    /// injected. Each batch gets a new instance and a new scope, so it may use scoped services such as a
+    /// <c>DbContext</c>.
     /// </typeparam>
     /// <param name="builder">What <c>AddLoom</c> or <c>AddLoomClient</c> has returned.</param>
     /// <param name="configure">Changes the settings.</param>
@@ -43,8 +44,8 @@ public static class LoomSubscriptionExtensions
     }
 
     /// <summary>
-    /// Deletes a subscription of this map from the store, so that it holds no history and the doctor no longer reports it.
-    /// If a process still runs the subscription, it begins again with a new copy. That is how to rebuild a target.
+    /// Deletes a subscription of this map from the store, so that it holds no history and the doctor no longer reports
+    /// it. If a process still runs the subscription, it begins again with a new copy. That is how to rebuild a target.
     /// </summary>
     /// <returns>Whether the store had such a subscription.</returns>
     public static async Task<bool> DeleteSubscriptionAsync<

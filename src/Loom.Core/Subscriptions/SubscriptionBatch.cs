@@ -6,31 +6,38 @@ namespace Loom;
 public sealed record SubscriptionBatch<TKey, TValue> : ILoomResult
 {
     /// <summary>
-    /// The changes, in the order in which to apply them. One key may come several times. In a copy, each record is a put.
+    /// The changes, in the order in which to apply them. One key may come several times. In a copy, each record is a
+    /// put.
     /// </summary>
     public required IReadOnlyList<LoomChange<TKey, TValue>> Changes { get; init; }
 
     /// <summary>
     /// A text of at most 40 ASCII characters that names this batch in this history of the store. Store it in the target
-    /// together with the changes, and return it from <c>GetPositionAsync</c>. Positions can only be compared for equality.
+    /// together with the changes, and return it from <c>GetPositionAsync</c>. Positions can only be compared for
+    /// equality.
     /// </summary>
     public required string Position { get; init; }
 
     /// <summary>
-    /// The position that the target must have before this batch, or null if it has none. Replace the stored position only
-    /// if it still is this one, and throw otherwise. That stops a process which was paused while another one took over.
+    /// The position that the target must have before this batch, or null if it has none. Replace the stored position
+    /// only if it still is this one, and throw otherwise. That stops a process which was paused while another one took
+    /// over.
     /// </summary>
     public string? PreviousPosition { get; init; }
 
-    /// <summary>The revision of the store that the target shows after this batch, or after the last batch of this copy.</summary>
+    /// <summary>
+    /// The revision of the store that the target shows after this batch, or after the last batch of this copy.
+    /// </summary>
     public required Revision Revision { get; init; }
 
     /// <summary>
-    /// Why a copy is made, as a sentence for a log: the subscription is new, the cluster was restored, and so on. It is set
-    /// in all batches of a copy, and null in those with later changes.
+    /// Why a copy is made, as a sentence for a log: the subscription is new, the cluster was restored, and so on. It is
+    /// set in all batches of a copy, and null in those with later changes.
     /// </summary>
     public string? CopyReason { get; init; }
 
-    /// <summary>Whether this batch completes a copy. It may have no changes. A row that the copy has not put is stale.</summary>
+    /// <summary>
+    /// Whether this batch completes a copy. It may have no changes. A row that the copy has not put is stale.
+    /// </summary>
     public bool EndsCopy { get; init; }
 }

@@ -35,7 +35,9 @@ internal sealed class SubscriptionKeys
 
     public string Name { get; }
 
-    /// <summary>Of all its keys, and of no key of a subscription whose map has a longer name.</summary>
+    /// <summary>
+    /// The prefix of all keys of this subscription. It matches no key of a subscription whose map has a longer name.
+    /// </summary>
     public string Prefix => $"{Root}{Map}/{Name}/.";
 
     public string Election => $"{Root}{Map}/{Name}{ElectionSuffix}";

@@ -5,7 +5,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Subscriptions;
 
-/// <summary>The state of a subscription during one term: where it continues, each step that it takes, and when that is saved.</summary>
+/// <summary>
+/// Keeps the state of a subscription during one term: it decides where to continue, records each step, and decides when
+/// to save.
+/// </summary>
+/// <remarks>
+/// The target and the store share no transaction, so a crash may come between their writes. Therefore each batch is
+/// saved as offered before the target gets it (<see cref="SubscriptionState"/>). The next term compares the target's
+/// position with the saved ones, and so knows whether the batch was applied, or whether a new copy is needed.
+/// </remarks>
 internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle lead)
 {
     // A quiet subscription saves its progress if the store has moved this far. Fewer revisions may be only the saves of
@@ -16,7 +24,8 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
 
     private static readonly TimeSpan QuietPause = TimeSpan.FromMinutes(1);
 
-    // Revisions carry no time. Each mark says that the store had reached a revision at a time, which dates older changes.
+    // Revisions carry no time. Each mark says that the store had reached a revision at a time, which dates older
+    // changes.
     private readonly List<(DateTimeOffset At, long Revision)> marks = [];
     private SubscriptionState state = null!;
     private SubscriptionState? saved;
@@ -25,7 +34,9 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
 
     private DateTimeOffset Now => process.Store.Time.GetUtcNow();
 
-    /// <summary>Reads what the last term has left. A subscription that cannot continue from there gets a new copy.</summary>
+    /// <summary>
+    /// Reads what the last term has left. A subscription that cannot continue from there gets a new copy.
+    /// </summary>
     public async Task LoadAsync(CancellationToken ct)
     {
         Revision present = await process.Store.ReadBarrierAsync(ct).ConfigureAwait(false);
@@ -67,7 +78,7 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         }
     }
 
-    /// <summary>Gives up the present progress. The next batch begins a copy of the newest revision.</summary>
+    /// <summary>Gives up the present progress, so that the next batch starts a copy of the newest revision.</summary>
     public async Task StartCopyAsync(string reason, CancellationToken ct)
     {
         StartCopy(reason, await process.Store.ReadBarrierAsync(ct).ConfigureAwait(false));
@@ -98,7 +109,9 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         state = state with { BehindSince = marks.Count > 0 ? marks[0].At : Now };
     }
 
-    /// <summary>Saves the next batch as offered, together with the success of the one before. Returns its position.</summary>
+    /// <summary>
+    /// Saves the next batch as offered, together with the success of the one before. Returns its position.
+    /// </summary>
     public async Task<string> OfferAsync(SubscriptionProgress next)
     {
         string position = string.Create(CultureInfo.InvariantCulture, $"{next.Revision}-{RandomId.Next():x16}");
@@ -112,14 +125,17 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         return position;
     }
 
-    /// <summary>The target has applied the offered batch. The next save says so.</summary>
+    /// <summary>Notes that the target has applied the offered batch. The next save stores that.</summary>
     public void Confirm() => state = state with { Done = state.Offered!, Offered = null, Error = null };
 
-    /// <summary>The map has had no change for the target through this revision.</summary>
+    /// <summary>Notes that the map has had no change for the target through this revision.</summary>
     public void Pass(Revision through) =>
         state = state with { Done = Done with { Revision = Math.Max(Done.Revision, through.Number) } };
 
-    /// <summary>No change waits. Saves that if it is news, and mere progress only now and then.</summary>
+    /// <summary>
+    /// Notes that no change is waiting. It saves the state if more than the revision has changed, and mere progress
+    /// only now and then.
+    /// </summary>
     public Task RestAsync()
     {
         state = state with { BehindSince = null, Error = null };
@@ -132,7 +148,10 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         return isDue ? SaveAsync() : Task.CompletedTask;
     }
 
-    /// <summary>Saves what the term has reached, and the error that ends it. If that fails, the next term finds out itself.</summary>
+    /// <summary>
+    /// Saves what the term has reached, and the error that ends it. If the save fails, the next term finds the position
+    /// by itself.
+    /// </summary>
     public async Task CloseAsync(Exception? error)
     {
         if (error is not null)
@@ -168,7 +187,10 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
             MaxLag = process.Options.MaxLag,
         };
 
-    /// <summary>A stop of the host does not cancel it, so that a batch that has just succeeded does not come again.</summary>
+    /// <summary>
+    /// Writes the state under the fence. A stop of the host does not cancel the write, so that a batch that has just
+    /// succeeded is not delivered again.
+    /// </summary>
     private async Task SaveAsync()
     {
         DateTimeOffset now = Now;

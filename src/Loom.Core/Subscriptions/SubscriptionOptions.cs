@@ -17,7 +17,9 @@ public sealed class SubscriptionOptions : LeaderServiceOptions
     /// </summary>
     public TimeSpan MaxLag { get; set; } = TimeSpan.FromHours(24);
 
-    /// <summary>Where failed batches and new copies are logged. The default is the host's, and nowhere without a host.</summary>
+    /// <summary>
+    /// Where failed batches and new copies are logged. The default is the host's, and nowhere without a host.
+    /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
     internal SubscriptionOptions CheckedCopy()

@@ -16,8 +16,8 @@ internal sealed record SubscriptionProcess(
 )
 {
     /// <summary>
-    /// The history in which this process has last made a copy, or else the one in which it started. If that has ended, the
-    /// process knows that the cluster has lost writes, even if the target keeps no position.
+    /// The history in which this process has last made a copy, or else the one in which it started. If that has ended,
+    /// the process knows that the cluster has lost writes, even if the target keeps no position.
     /// </summary>
     public StoreHistory History { get; set; } = Store.History;
 }

@@ -34,7 +34,9 @@ internal sealed class SubscriptionService(
     }
 }
 
-/// <summary>The subscriptions of one host. Of two with the same name, one would wait for ever and get no batch.</summary>
+/// <summary>
+/// Refuses two subscriptions with the same name in one host, because one of them would wait for ever and get no batch.
+/// </summary>
 internal sealed class HostedSubscriptions
 {
     private readonly Dictionary<(object Store, string Prefix), Type> known = [];

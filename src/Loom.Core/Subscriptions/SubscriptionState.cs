@@ -4,14 +4,19 @@ using System.Text.Json.Serialization;
 namespace Loom.Store.Subscriptions;
 
 /// <summary>How far a target has come after one batch.</summary>
-/// <param name="Revision">All changes through this revision are delivered. During a copy, the revision that is copied.</param>
-/// <param name="Position">What the target holds then. Each batch has a random one, so no other history repeats it.</param>
+/// <param name="Revision">All changes through this revision are delivered. During a copy, the revision that is
+/// copied.</param>
+/// <param name="Position">What the target holds then. Each batch has a random one, so no other history repeats
+/// it.</param>
 internal sealed record SubscriptionProgress(long Revision, string? Position)
 {
     /// <summary>Why the copy is made. It is null once the copy has ended.</summary>
     public string? CopyReason { get; init; }
 
-    /// <summary>The last key that the copy has delivered. It is empty before the first key, and null until the target is told of the copy.</summary>
+    /// <summary>
+    /// The last key that the copy has delivered. It is empty before the first key, and null until the target is told of
+    /// the copy.
+    /// </summary>
     public byte[]? CopiedThrough { get; init; }
 }
 
@@ -23,28 +28,33 @@ internal sealed record SubscriptionProgress(long Revision, string? Position)
 /// position of <see cref="Done"/> or of <see cref="Offered"/>. Any other position shows that one side has lost writes.
 /// </remarks>
 /// <param name="Epoch">How often the cluster had been restored when the last copy began.</param>
-/// <param name="Done">After the last batch that the target has confirmed.</param>
+/// <param name="Done">The progress after the last batch that the target has confirmed.</param>
 /// <param name="CopiedAt">When the last copy began.</param>
 internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, DateTimeOffset CopiedAt)
 {
     /// <summary>A running subscription writes its state about this often, even if the whole store is idle.</summary>
     public static readonly TimeSpan Heartbeat = TimeSpan.FromHours(1);
 
-    /// <summary>After the batch that the target is handling, or null.</summary>
+    /// <summary>The progress after the batch that the target is handling, or null if there is none.</summary>
     public SubscriptionProgress? Offered { get; init; }
 
     public DateTimeOffset SavedAt { get; init; }
 
-    /// <summary>Since when the oldest change that is not handled has waited, at least. It is null if no such change was known at the save.</summary>
+    /// <summary>
+    /// A time since which the oldest unhandled change has been waiting, or longer. It is null if no such change was
+    /// known at the save.
+    /// </summary>
     public DateTimeOffset? BehindSince { get; init; }
 
-    /// <summary>How long the store holds history for it, from the options of the subscription.</summary>
+    /// <summary>How long the store keeps history for the subscription, from its options.</summary>
     public TimeSpan MaxLag { get; init; }
 
     /// <summary>What has ended the last term, or null if a batch has succeeded since.</summary>
     public string? Error { get; init; }
 
-    /// <summary>Null if the bytes are no state, because a caller has overwritten the key.</summary>
+    /// <summary>
+    /// Parses a stored state. It returns null if the bytes are no state, because a caller has overwritten the key.
+    /// </summary>
     public static SubscriptionState? Read(ReadOnlyMemory<byte> bytes)
     {
         try
@@ -64,8 +74,8 @@ internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, 
     public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, SubscriptionJson.Default.SubscriptionState);
 
     /// <summary>
-    /// Whether automatic compaction still waits for this subscription. A quiet one may have run for two heartbeats after
-    /// its last save, so that time is added. A new copy gets the whole time again.
+    /// Returns whether automatic compaction still keeps history for this subscription. A quiet one may have run for two
+    /// heartbeats after its last save, so that time is added. A new copy gets the whole time again.
     /// </summary>
     public bool HoldsHistory(DateTimeOffset now)
     {

@@ -3,34 +3,43 @@ namespace Loom.Store.Subscriptions;
 /// <summary>A subscription as one replica sees it. It travels to the doctor as JSON.</summary>
 internal sealed record SubscriptionReport
 {
-    /// <summary>After so many seconds of lag, a subscription is worth a warning.</summary>
+    /// <summary>The lag in seconds at which a subscription is worth a warning.</summary>
     public const int LagsTooLong = 300;
 
     /// <summary>The map and the subscription, such as <c>orders/sql</c>.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>It needs the history from this revision on.</summary>
+    /// <summary>The revision from which on the subscription needs the history.</summary>
     public long Revision { get; set; }
 
     public bool HoldsHistory { get; set; }
 
-    /// <summary>A process runs it now.</summary>
+    /// <summary>Whether a process runs the subscription now.</summary>
     public bool IsRunning { get; set; }
 
     public bool IsCopying { get; set; }
 
-    /// <summary>How long the oldest unhandled change has waited. If no process runs it, the time since it last wrote its state.</summary>
+    /// <summary>
+    /// How long the oldest unhandled change has waited. If no process runs the subscription, it is the time since its
+    /// state was last written.
+    /// </summary>
     public double LagSeconds { get; set; }
 
     public string? Error { get; set; }
 }
 
-/// <summary>Finds the subscriptions in a replica, for the compaction, the metrics and the doctor. Its work is bounded.</summary>
+/// <summary>
+/// Finds the subscriptions in a replica, for the compaction, the metrics and the doctor. Its work is bounded.
+/// </summary>
 internal static class SubscriptionSurvey
 {
-    /// <summary>Further subscriptions, in the order of their names, work but hold no history and are not reported.</summary>
+    /// <summary>
+    /// The maximum number of subscriptions that are found. Further ones, in the order of their names, still work, but
+    /// hold no history and are not reported.
+    /// </summary>
     public const int MaxSubscriptions = 1000;
 
+    /// <summary>Returns a report for each subscription in a replica.</summary>
     /// <param name="first">Reads the first key of a range, or null if it has none.</param>
     /// <param name="now">The cluster's date.</param>
     public static List<SubscriptionReport> Of(Func<KeyRange, KeyValue?> first, DateTimeOffset now)

@@ -60,7 +60,9 @@ internal sealed class SubscriptionTerm<
         }
     }
 
-    /// <summary>Delivers the next batch of the copy. All its pages show one revision, also if several terms read them.</summary>
+    /// <summary>
+    /// Delivers the next batch of the copy. All its pages show one revision, also if several terms read them.
+    /// </summary>
     private async Task CopyPageAsync(CancellationToken ct)
     {
         SubscriptionProgress done = ledger.Done;
@@ -131,7 +133,10 @@ internal sealed class SubscriptionTerm<
         }
     }
 
-    /// <summary>Waits for the next events. Null if the watch cannot deliver them, and a copy was started in their place.</summary>
+    /// <summary>
+    /// Waits for the next events. It returns null if the watch cannot deliver them, and a copy was started in their
+    /// place.
+    /// </summary>
     private async Task<WatchBatch?> TakeAsync(ChangeFeed feed, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
@@ -163,8 +168,8 @@ internal sealed class SubscriptionTerm<
     }
 
     /// <summary>
-    /// Gives one batch to the target. The fenced write before it proves that this process still leads, and that the changes
-    /// belong to the history in which the position is stored.
+    /// Gives one batch to the target. The fenced write before it proves that this process still leads, and that the
+    /// changes belong to the history in which the position is stored.
     /// </summary>
     private Task DeliverAsync(
         List<LoomChange<TKey, TValue>> changes,

@@ -3,15 +3,16 @@ using Loom.Store.Model;
 namespace Loom.Store.Transactions;
 
 /// <summary>
-/// What the transactions of a group have written so far, as the function of the next one sees it (X4).
+/// Holds what the transactions of a commit group have written so far, so that the function of the next transaction can
+/// read those values before the store has them (rule X4).
 /// </summary>
 /// <remarks>
-/// It knows the new value of a key, but not its revision, and not what the store will derive from it, such as the entries
-/// of an index. A function that needs more than values must wait for the next group.
+/// It knows the new value of a key, but not the key's new revision, and not what the store will derive from the write,
+/// such as index entries. A function that needs more than values must wait for the next group.
 /// </remarks>
 internal sealed class EarlierWrites
 {
-    // The pair of each key whose value is known. It is null for a deleted key.
+    // The keys whose new value a later function may read. A deleted key maps to null.
     private readonly Dictionary<KeyRange, KeyValue?> known = [];
 
     private readonly HashSet<KeyRange> writtenKeys = [];
@@ -23,7 +24,7 @@ internal sealed class EarlierWrites
     /// <summary>Whether the group has no transaction yet.</summary>
     public bool IsEmpty { get; private set; } = true;
 
-    /// <summary>The bytes of all keys and values that the group sends.</summary>
+    /// <summary>The total size of the keys and values that the group will send, in bytes.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Adds a transaction whose function has read at <paramref name="revision"/>.</summary>
@@ -41,10 +42,16 @@ internal sealed class EarlierWrites
         Add(transaction.Success, read);
     }
 
-    /// <summary>Returns whether the group knows the key's new value. The pair is null if the key was deleted.</summary>
+    /// <summary>
+    /// Returns whether the group knows the new value of a key. If the group has deleted the key, the result is true and
+    /// <paramref name="pair"/> is null.
+    /// </summary>
     public bool TryGet(KeyRange key, out KeyValue? pair) => known.TryGetValue(key, out pair);
 
-    /// <summary>Whether a read of the store would miss a write of the group, or something that the store derives from one.</summary>
+    /// <summary>
+    /// Returns whether reading this range from the store would miss a write of the group, or something that the store
+    /// will derive from such a write.
+    /// </summary>
     public bool Affects(KeyRange read)
     {
         bool isPlainKey = read.IsSingle && MapKeys.PartOf(read.Start.Span, out _) != MapPart.Derived;
@@ -80,8 +87,8 @@ internal sealed class EarlierWrites
     }
 
     /// <summary>
-    /// A key that no function has read stays unknown. The store has then never checked that the user of this group may
-    /// read it.
+    /// Records the write of one key. Later functions get the new value only if a function of the group has read the
+    /// key. Otherwise the store has never checked that the group's user may read it.
     /// </summary>
     private void Note(KeyRange key, KeyValue? pair, bool wasRead)
     {
@@ -93,6 +100,9 @@ internal sealed class EarlierWrites
         }
     }
 
+    /// <summary>
+    /// Records a write whose result only the store can know, and forgets the values that it may change.
+    /// </summary>
     private void NoteUnknown(KeyRange written)
     {
         Bytes += written.Start.Length + written.End.Length;
@@ -110,7 +120,10 @@ internal sealed class EarlierWrites
         }
     }
 
-    /// <summary>Of its lease, a later put only needs to know whether there is one to keep.</summary>
+    /// <summary>
+    /// Returns the key and value that a put will leave, with placeholders for the revisions. A kept lease gets a
+    /// placeholder too, because a later put only needs to know whether there is a lease to keep.
+    /// </summary>
     private static KeyValue PairOf(PutOperation put) =>
         new(
             put.Key,

@@ -3,15 +3,19 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Transactions;
 
-/// <summary>
-/// The store takes one write for each key of a transaction. A function that sees its own writes may write a key again,
-/// so only the last one is sent. Nested lists keep their shape, because it decides how they count towards the limit of operations.
-/// </summary>
+/// <summary>Reduces the writes of a transaction's function to one write for each key.</summary>
+/// <remarks>
+/// The store refuses a transaction that writes a key twice, but a function that sees its own writes may do just that.
+/// So only the last write of each key is sent. Nested lists keep their shape, because the shape decides how they count
+/// towards the limit of operations.
+/// </remarks>
 internal static class LastWrites
 {
     private static readonly NestedOperation Nothing = new(new Transaction([], [], []));
 
-    /// <summary>The same operations, in which each write that a later one replaces does nothing.</summary>
+    /// <summary>
+    /// Returns the same operations, with an empty operation in place of each write that a later one replaces.
+    /// </summary>
     public static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> branch)
     {
         if (branch.Count < 2 || AreApart(branch))
@@ -21,7 +25,7 @@ internal static class LastWrites
 
         List<Operation> writes = [.. Unconditional(branch)];
 
-        // Only writes that may meet are compared. A transaction may have tens of thousands.
+        // A transaction may have tens of thousands of writes, so only those that can overlap are compared.
         Dictionary<KeyRange, List<int>> ofKeys = [];
         List<int> ofRanges = [];
         for (int later = 0; later < writes.Count; later++)
@@ -46,7 +50,9 @@ internal static class LastWrites
         return Replace(branch, new Queue<Operation>(writes));
     }
 
-    /// <summary>Whether each write is of a key of its own, as in most transactions.</summary>
+    /// <summary>
+    /// Returns whether each operation writes a single key that no other one writes, as in most transactions.
+    /// </summary>
     private static bool AreApart(IReadOnlyList<Operation> branch)
     {
         HashSet<KeyRange> keys = new(branch.Count);
@@ -61,6 +67,7 @@ internal static class LastWrites
         return true;
     }
 
+    /// <summary>Returns two writes that have the same effect as these two in order, and do not overlap.</summary>
     private static (Operation Earlier, Operation Later) Resolve(Operation earlier, Operation later) =>
         (earlier, later) switch
         {
@@ -73,6 +80,10 @@ internal static class LastWrites
             _ => (earlier, later),
         };
 
+    /// <summary>
+    /// Combines two puts of one key. Where the later put keeps the value or the lease, it keeps that of the earlier
+    /// put.
+    /// </summary>
     private static PutOperation Merge(PutOperation old, PutOperation put) =>
         put with
         {
@@ -82,7 +93,9 @@ internal static class LastWrites
             KeepLease = put.KeepLease && old.KeepLease,
         };
 
-    /// <summary>Takes a key out of a delete, or out of the pieces that are left of one.</summary>
+    /// <summary>
+    /// Removes one key from an earlier delete, or from the pieces into which that delete was split before.
+    /// </summary>
     private static Operation Spare(Operation earlier, ReadOnlyMemory<byte> key) =>
         earlier switch
         {
@@ -95,6 +108,9 @@ internal static class LastWrites
 
     private static NestedOperation Pieces(IEnumerable<DeleteOperation> pieces) => new(new([], [.. pieces], []));
 
+    /// <summary>
+    /// Returns the deletes that cover the same range without this key: the parts before and after it.
+    /// </summary>
     private static IEnumerable<DeleteOperation> Around(DeleteOperation delete, ReadOnlyMemory<byte> key)
     {
         KeyRange range = delete.Range;
@@ -113,7 +129,10 @@ internal static class LastWrites
         }
     }
 
-    /// <summary>The operations in their order. A nested transaction with conditions counts as one.</summary>
+    /// <summary>
+    /// Flattens nested transactions without conditions into their operations, in order. A nested transaction with
+    /// conditions stays one operation.
+    /// </summary>
     private static IEnumerable<Operation> Unconditional(IReadOnlyList<Operation> branch) =>
         branch.SelectMany(operation =>
             operation is NestedOperation { Transaction: { Compares: [] } nested }
@@ -121,6 +140,10 @@ internal static class LastWrites
                 : [operation]
         );
 
+    /// <summary>
+    /// Undoes <see cref="Unconditional"/>: rebuilds the nesting of <paramref name="branch"/> with the operations from
+    /// <paramref name="writes"/>.
+    /// </summary>
     private static Operation[] Replace(IReadOnlyList<Operation> branch, Queue<Operation> writes) =>
         [
             .. branch.Select(operation =>

@@ -2,14 +2,21 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Transactions;
 
-/// <summary>The writes that a transaction has collected, as its own later reads see them (X2).</summary>
+/// <summary>
+/// Lets a transaction's function read its own writes, by applying them to what it has read from the store (rule X2).
+/// </summary>
 internal static class OwnWrites
 {
-    /// <summary>The revision of a pair that is not committed yet. No stored pair ever has it.</summary>
+    /// <summary>
+    /// The placeholder for the revision of a key that is written but not committed yet. No stored key ever has it.
+    /// </summary>
     public const long Uncommitted = long.MaxValue;
 
-    /// <summary>The puts and deletes of a branch that may change the range, in their order.</summary>
-    /// <exception cref="InvalidOperationException">One of them depends on the conditions of a nested transaction.</exception>
+    /// <summary>
+    /// Returns the puts and deletes before <paramref name="at"/> that may change a range, in their order.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">One of them depends on the conditions of a nested
+    /// transaction.</exception>
     public static Operation[] Within(KeyRange range, ReadPosition at)
     {
         List<Operation>? found = null;
@@ -21,13 +28,16 @@ internal static class OwnWrites
         return found is null ? [] : [.. found];
     }
 
-    /// <summary>How many stored keys the writes can delete; null: any number.</summary>
+    /// <summary>
+    /// Returns the maximum number of stored keys that the writes can delete, or null if there is no bound because one
+    /// of them deletes a range.
+    /// </summary>
     public static int? MostDeleted(Operation[] writes) =>
         writes.Any(write => write is DeleteOperation { Range.IsSingle: false })
             ? null
             : writes.Count(write => write is DeleteOperation);
 
-    /// <summary>The pairs of a range after the writes, in key order.</summary>
+    /// <summary>Returns the keys and values that a range has after the writes, in key order.</summary>
     public static List<KeyValue> Apply(Operation[] writes, KeyRange range, IReadOnlyList<KeyValue> stored)
     {
         SortedDictionary<ReadOnlyMemory<byte>, KeyValue> pairs = new(ByteOrder.Instance);
@@ -64,7 +74,10 @@ internal static class OwnWrites
             put.KeepLease ? old?.Lease ?? LeaseId.None : put.Lease
         );
 
-    /// <summary>Adds to <paramref name="found"/>, which is made at the first hit, because most reads have none.</summary>
+    /// <summary>
+    /// Adds the writes of an operation that change the range to <paramref name="found"/>. That list is allocated at the
+    /// first match, because most reads have none.
+    /// </summary>
     private static void Find(KeyRange range, Operation operation, bool isConditional, ref List<Operation>? found)
     {
         if (operation is NestedOperation { Transaction: var nested })

@@ -1,13 +1,18 @@
 namespace Loom.Store.Transactions;
 
-/// <summary>One read of a function: what to fetch from the store, and the result with the function's own writes (X2).</summary>
-/// <param name="query">With a limit, the read ends one key later, and the count includes no key behind that.</param>
+/// <summary>
+/// Plans one range read of a transaction's function: what to fetch from the store, and how to merge the response with
+/// the function's own writes (rule X2).
+/// </summary>
+/// <param name="query">What the function asked for. With a limit, the read ends one key after the limit, and the count
+/// includes no key beyond that one.</param>
 /// <param name="writes">The earlier writes of the function to the range.</param>
 internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
 {
-    /// <summary>The store can count the range by itself, so no key is fetched.</summary>
+    /// <summary>Whether the store can count the range by itself, so that no key needs to be fetched.</summary>
     private bool OnlyCounts => query is { CountOnly: true, Range.IsSingle: false } && writes.Length == 0;
 
+    /// <summary>Returns the query to send to the store.</summary>
     public RangeQuery ToFetch()
     {
         if (OnlyCounts)
@@ -34,15 +39,24 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
         };
     }
 
-    /// <summary>How many stored keys the part of the range has that the read has seen.</summary>
+    /// <summary>Returns the number of stored keys in the range that <see cref="Seen"/> returns.</summary>
     public long CountSeen(RangeResult stored) => OnlyCounts ? stored.TotalCount : stored.KeyValues.Count;
 
-    /// <summary>The part of the range that a read with a limit has seen.</summary>
-    public KeyRange Seen(RangeResult stored) =>
-        !stored.HasMore ? query.Range
-        : query.SortOrder == SortOrder.Descend ? query.Range with { Start = stored.KeyValues[^1].Key }
-        : query.Range with { End = (byte[])[.. stored.KeyValues[^1].Key.Span, 0] };
+    /// <summary>Returns the part of the range that the fetch has covered. A limit may have ended it early.</summary>
+    public KeyRange Seen(RangeResult stored)
+    {
+        if (!stored.HasMore)
+        {
+            return query.Range;
+        }
 
+        ReadOnlyMemory<byte> last = stored.KeyValues[^1].Key;
+        return query.SortOrder == SortOrder.Descend
+            ? query.Range with { Start = last }
+            : query.Range with { End = (byte[])[.. last.Span, 0] };
+    }
+
+    /// <summary>Returns the result that the function gets: the fetched keys with its own writes applied.</summary>
     public RangeResult ResultOf(RangeResult stored, long revision)
     {
         if (OnlyCounts)
@@ -68,10 +82,15 @@ internal readonly struct RangeMerge(RangeQuery query, Operation[] writes)
     {
         bool more = !query.CountOnly && query.Limit > 0 && pairs.Count > query.Limit;
         long count = more ? query.Limit + 1 : pairs.Count;
-        pairs =
-            query.CountOnly ? []
-            : more ? [.. pairs.Take((int)query.Limit)]
-            : pairs;
+        if (query.CountOnly)
+        {
+            pairs = [];
+        }
+        else if (more)
+        {
+            pairs = [.. pairs.Take((int)query.Limit)];
+        }
+
         return new RangeResult
         {
             Revision = new Revision(revision),

@@ -1,11 +1,18 @@
 namespace Loom.Store.Transactions;
 
-/// <summary>Where a function was when it began a read. The read sees the writes before that point, and no later one.</summary>
+/// <summary>
+/// The point in a transaction's function at which a read started. The read sees the writes before that point, and no
+/// later ones.
+/// </summary>
 /// <param name="Writes">The writes of the function.</param>
-/// <param name="Count">How many of them it had made.</param>
-/// <param name="Planned">Completes when all of those are known. A write of a map first reads what it replaces.</param>
+/// <param name="Count">How many writes the function had made at that point.</param>
+/// <param name="Planned">Completes when all of those writes are known. The write of a record may first have to read
+/// what it replaces.</param>
 internal sealed record ReadPosition(WriteList Writes, int Count, Task Planned)
 {
-    /// <summary>The function has made a synchronous call on a local store. Its thread waits for the disk, if it must.</summary>
+    /// <summary>
+    /// Whether the read must complete synchronously, which only a local store can do. The calling thread then waits for
+    /// the disk if necessary.
+    /// </summary>
     public bool IsSynchronous { get; init; }
 }

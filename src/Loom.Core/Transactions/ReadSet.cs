@@ -3,58 +3,96 @@ using Loom.Store.Model;
 namespace Loom.Store.Transactions;
 
 /// <summary>
-/// What one run of a transaction's function has read, as conditions that hold exactly while it is unchanged (X1). A key
-/// has one condition. A range has two, however many keys are in it: no key is newer than the read, and there are as many as
-/// then. The first notices a put, and the second a delete.
+/// Records what one run of a transaction's function has read, as conditions that hold exactly as long as that data is
+/// unchanged. The commit sends these conditions with its writes (rule X1).
 /// </summary>
+/// <remarks>
+/// A single key has one condition, on its mod revision. A range has two, however many keys it holds: no key in it is
+/// newer than the read, and it has as many keys as it had then. The first condition notices a put, and the second a
+/// delete.
+/// </remarks>
 internal sealed class ReadSet
 {
-    /// <summary>The conditions travel in the log entry, and all writes wait while they are checked.</summary>
+    /// <summary>
+    /// The maximum number of conditions of one transaction. They travel in the log entry, and all other writes wait
+    /// while the store checks them.
+    /// </summary>
     public const int MaxConditions = 10_000;
 
-    /// <summary>Further values are read again when they are needed.</summary>
+    /// <summary>The maximum size of the cached values. Further values are read again when they are needed.</summary>
     private const int MaxKeptBytes = 8 << 20;
 
     private readonly List<Compare> conditions = new(1);
 
-    // Made at the second read: most transactions have one.
+    // The mod revision of each key that was read, and the revision of the read for each range. It is allocated at the
+    // second read, because most transactions have only one.
     private Dictionary<KeyRange, long>? known;
     private Dictionary<KeyRange, KeyValue>? kept;
     private HashSet<KeyRange>? leased;
     private List<KeyRange>? covering;
     private long keptBytes;
 
+    /// <summary>The number of conditions.</summary>
     public int Count => conditions.Count;
 
     public List<Compare> Conditions => conditions;
 
-    /// <summary>The mod revision with which the run has read this one key. 0: it was absent. -1: it was not read.</summary>
-    public long RevisionOf(KeyRange key) =>
-        !key.IsSingle
-            ? -1
-            : known?.GetValueOrDefault(key, -1) ?? (conditions is [{ } only] && only.Range == key ? only.Number : -1);
+    /// <summary>Returns the mod revision that a key had when the run read it.</summary>
+    /// <returns>The revision, 0 if the key was absent, or -1 if the run has not read it or it is not a single
+    /// key.</returns>
+    public long RevisionOf(KeyRange key)
+    {
+        if (!key.IsSingle)
+        {
+            return -1;
+        }
 
-    /// <summary>Whether the run has read this key, and it had a lease.</summary>
+        if (known is not null)
+        {
+            return known.GetValueOrDefault(key, -1);
+        }
+
+        return conditions is [{ } only] && only.Range == key ? only.Number : -1;
+    }
+
+    /// <summary>Returns whether the run has read this key and found it attached to a lease.</summary>
     public bool HadLease(KeyRange key) => leased?.Contains(key) == true;
 
-    /// <summary>The pairs of this one key, if the run knows them. Null: it must ask the store.</summary>
-    public KeyValue[]? Recall(KeyRange key) =>
-        RevisionOf(key) == 0 ? []
-        : kept?.GetValueOrDefault(key) is { } pair ? [pair]
-        : null;
+    /// <summary>Returns the result of an earlier read of this key from the cache.</summary>
+    /// <returns>One element if the key existed, none if it was absent, or null if the caller must ask the
+    /// store.</returns>
+    public KeyValue[]? Recall(KeyRange key)
+    {
+        if (RevisionOf(key) == 0)
+        {
+            return [];
+        }
 
-    /// <summary>A put after a read needs the old value again. That would be one more read, or through a client one more request.</summary>
+        return kept?.GetValueOrDefault(key) is { } pair ? [pair] : null;
+    }
+
+    /// <summary>
+    /// Caches values that were read. A put after a read needs the old value again, which would otherwise cost another
+    /// read, or another request on a client.
+    /// </summary>
     public void Remember(IReadOnlyList<KeyValue> pairs)
     {
-        for (int i = 0; i < pairs.Count && (keptBytes += pairs[i].Value.Length) <= MaxKeptBytes; i++)
+        for (int i = 0; i < pairs.Count; i++)
         {
-            (kept ??= [])[KeyRange.Single(pairs[i].Key)] = pairs[i];
+            keptBytes += pairs[i].Value.Length;
+            if (keptBytes > MaxKeptBytes)
+            {
+                return;
+            }
+
+            kept ??= [];
+            kept[KeyRange.Single(pairs[i].Key)] = pairs[i];
         }
     }
 
-    /// <summary>Notes a read at a revision.</summary>
-    /// <param name="range">The keys that it has seen, present or not.</param>
-    /// <param name="pairs">The pairs that it has got. A count gets none.</param>
+    /// <summary>Adds the conditions that protect one read.</summary>
+    /// <param name="range">The keys that the read has covered, whether they exist or not.</param>
+    /// <param name="pairs">The keys and values that the read has returned. A count returns none.</param>
     /// <param name="count">How many keys the range had.</param>
     /// <param name="revision">The revision of the read.</param>
     public void Add(KeyRange range, IReadOnlyList<KeyValue> pairs, long count, long revision)
@@ -89,9 +127,12 @@ internal sealed class ReadSet
         }
     }
 
-    /// <summary>This range has been added, so from now on a key inside it needs no condition of its own.</summary>
+    /// <summary>
+    /// Notes that conditions protect this whole range, so a key inside it needs no condition of its own from now on.
+    /// </summary>
     public void Cover(KeyRange range) => (covering ??= []).Add(range);
 
+    /// <summary>Returns whether a key lies in a range that was passed to <see cref="Cover"/>.</summary>
     public bool Covers(ReadOnlyMemory<byte> key) => covering?.Exists(range => range.Contains(key.Span)) == true;
 
     private void AddKey(KeyRange key, long modRevision)

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Loom.Store.Transactions;
 
-/// <summary>What the function of a transaction must not do. Each text says what to do instead.</summary>
+/// <summary>
+/// Creates the errors for what a transaction's function must not do. Each message says what to do instead.
+/// </summary>
 internal static class TransactionErrors
 {
     public static LoomException TooManyReads() =>
@@ -14,7 +16,10 @@ internal static class TransactionErrors
             )
         );
 
-    /// <summary>Only a function that catches all exceptions sees it. The caller never does.</summary>
+    /// <summary>
+    /// Creates the error that aborts a run whose read must wait for the earlier transactions of its group. Only a
+    /// function that catches all exceptions sees it. The caller never does, because the function runs again.
+    /// </summary>
     public static LoomException NeedsEarlierCommit() =>
         new(
             LoomErrorCode.Conflict,

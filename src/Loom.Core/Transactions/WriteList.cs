@@ -2,21 +2,23 @@ using System.Runtime.InteropServices;
 
 namespace Loom.Store.Transactions;
 
-/// <summary>
-/// The writes of one run of a transaction's function, in their order. Each read must find the earlier writes to its key. A
-/// function that inserts a thousand records would so compare half a million pairs, and a table by key spares it that.
-/// </summary>
-/// <remarks>The gate of the run guards it.</remarks>
+/// <summary>Holds the writes of one run of a transaction's function, in their order.</summary>
+/// <remarks>
+/// Each read must find the earlier writes to its key. With a plain list, a function that inserts a thousand records
+/// would make half a million comparisons, so a long list also gets a table by key. The lock
+/// <see cref="TransactionReads.Gate"/> guards this object.
+/// </remarks>
 internal sealed class WriteList
 {
-    /// <summary>Up to so many writes, a search of all is cheaper than the table.</summary>
-    private const int FewWrites = 16;
+    /// <summary>Up to this many writes, a linear search is cheaper than the table.</summary>
+    private const int MaxWritesWithoutTable = 16;
 
     private static readonly NestedOperation Unplanned = new(new Transaction([], [], []));
 
     private readonly List<Operation> all = [];
 
-    // The positions of the puts and deletes of single keys, and those of all other writes. Null until they are needed.
+    // The table: the positions of the puts and deletes of each single key, and the positions of all other writes. Both
+    // are null until a read needs them.
     private Dictionary<KeyRange, List<int>>? ofKeys;
     private List<int>? others;
 
@@ -24,11 +26,18 @@ internal sealed class WriteList
 
     public IReadOnlyList<Operation> All => all;
 
-    /// <summary>The one key that a write puts or deletes. It is null for a range and for a nested transaction.</summary>
-    public static KeyRange? KeyOf(Operation write) =>
-        write is PutOperation put ? KeyRange.Single(put.Key)
-        : write is DeleteOperation { Range.IsSingle: true } delete ? delete.Range
-        : null;
+    /// <summary>
+    /// Returns the one key that a write puts or deletes, or null for a range delete or a nested transaction.
+    /// </summary>
+    public static KeyRange? KeyOf(Operation write)
+    {
+        if (write is PutOperation put)
+        {
+            return KeyRange.Single(put.Key);
+        }
+
+        return write is DeleteOperation { Range.IsSingle: true } delete ? delete.Range : null;
+    }
 
     public void Add(Operation write)
     {
@@ -36,7 +45,7 @@ internal sealed class WriteList
         Note(all.Count - 1);
     }
 
-    /// <summary>Keeps the next position for a write that must read first.</summary>
+    /// <summary>Reserves the next position for a write that is not known yet, because it must read first.</summary>
     public void Reserve() => all.Add(Unplanned);
 
     /// <summary>Puts a write into the position that was reserved for it.</summary>
@@ -46,10 +55,13 @@ internal sealed class WriteList
         Note(position);
     }
 
-    /// <summary>Of the first <paramref name="count"/> writes, all that may change a range, in their order. It may give more.</summary>
+    /// <summary>
+    /// Returns those of the first <paramref name="count"/> writes that may change a range, in their order. The result
+    /// may include other writes too.
+    /// </summary>
     public ReadOnlySpan<Operation> Near(KeyRange range, int count)
     {
-        if (!range.IsSingle || count <= FewWrites)
+        if (!range.IsSingle || count <= MaxWritesWithoutTable)
         {
             return CollectionsMarshal.AsSpan(all)[..Math.Min(count, all.Count)];
         }
@@ -71,6 +83,7 @@ internal sealed class WriteList
     private Operation[] At(IEnumerable<int> positions, int count) =>
         [.. positions.Where(position => position < count).Order().Select(position => all[position])];
 
+    /// <summary>Enters the write at a position into the table, if the table exists.</summary>
     private void Note(int position)
     {
         if (ofKeys is null || ReferenceEquals(all[position], Unplanned))

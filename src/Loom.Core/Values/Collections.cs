@@ -8,17 +8,20 @@ using System.Runtime.CompilerServices;
 namespace Loom.Store.Values;
 
 /// <summary>
-/// The state of a collection is its elements and its comparer. Its capacity and its count of changes are not, and neither
-/// is its class where a member promises only an interface.
+/// Helps to compare a collection with the copy that was read back. The state of a collection is its elements and its
+/// comparer. Its capacity and its count of changes are not state, and neither is its class if a member promises only an
+/// interface.
 /// </summary>
 internal static class Collections
 {
     private static readonly ConditionalWeakTable<Type, Facts> Known = [];
 
-    /// <summary>The key of each element that is in no dictionary.</summary>
+    /// <summary>The placeholder key for the elements of a collection that is no dictionary.</summary>
     private static readonly object NoKey = new();
 
-    /// <summary>Whether a copy of another class will do, as a list does for an array behind <c>IReadOnlyList</c>.</summary>
+    /// <summary>
+    /// Returns whether a copy of another class is acceptable, as a list is for an array behind <c>IReadOnlyList</c>.
+    /// </summary>
     public static bool AreInterchangeable(Type declared, object put, object read) =>
         declared.IsInterface
         && put is IEnumerable and not string
@@ -54,7 +57,9 @@ internal static class Collections
         return isDefault || isOrdinal ? null : comparer;
     }
 
-    /// <summary>The declared types of the keys and of the values or elements. They are <c>object</c> where none is known.</summary>
+    /// <summary>
+    /// The declared types of the keys and of the values or elements. They are <c>object</c> where none is known.
+    /// </summary>
     public static (Type Key, Type Element) TypesOf(Type collection, bool isDictionary)
     {
         Type element = FactsOf(collection).Element;
@@ -96,8 +101,9 @@ internal static class Collections
     }
 
     /// <summary>
-    /// A list in the place of a set would take an element a second time. That does not matter where the member cannot add, or
-    /// for the entities that EF Core's templates keep in a set, because each of those is another object anyway.
+    /// Returns whether a set comes back as a list, which would accept an element a second time. That does not count if
+    /// the member's type cannot add, or for the entities that EF Core's templates keep in a set, because each of those
+    /// is another object anyway.
     /// </summary>
     private static bool StopsBeingASet(Type declared, object put, object read) =>
         TypeFacts.Is(declared, typeof(ICollection<>))

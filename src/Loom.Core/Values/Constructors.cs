@@ -4,7 +4,9 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Store.Values;
 
-/// <summary>What the constructors of a type say about its members: which are required, and which have a default.</summary>
+/// <summary>
+/// Inspects the constructors of a type, to tell which of its members are required, and which have a default.
+/// </summary>
 [RequiresUnreferencedCode(StateContract.Reflects)]
 internal sealed class Constructors
 {
@@ -46,7 +48,7 @@ internal sealed class Constructors
     public static bool Binds(ParameterInfo parameter, string member) =>
         member.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The default of a parameter as a value of its type, or null if it has none.</summary>
+    /// <summary>Returns the default of a parameter as a value of its type, or null if it has none.</summary>
     public static object? DefaultOf(ParameterInfo parameter)
     {
         Type type = Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType;
@@ -55,7 +57,9 @@ internal sealed class Constructors
             : value;
     }
 
-    /// <summary>Whether no object can be made without a value for a field. An option of F# can always be left out.</summary>
+    /// <summary>
+    /// Returns whether every usual constructor requires a value for this field. An option of F# can always be left out.
+    /// </summary>
     public bool Require(StateField field) =>
         !HasParameterless
         && usual.Length > 0
@@ -64,7 +68,10 @@ internal sealed class Constructors
             Array.Exists(one.GetParameters(), parameter => !parameter.IsOptional && Binds(parameter, field.BareName))
         );
 
-    /// <summary>The parameter with the name of a field, if possible one that has a default. Null if there is none.</summary>
+    /// <summary>
+    /// Returns the constructor parameter with the name of a field, if possible one that has a default, or null if there
+    /// is none.
+    /// </summary>
     public ParameterInfo? ParameterOf(StateField field) =>
         usual
             .SelectMany(one => one.GetParameters())

@@ -5,12 +5,13 @@ using System.Reflection.Emit;
 
 namespace Loom.Store.Values;
 
-/// <summary>
-/// A constructor without its body. The default of a member, as in <c>{ get; set; } = 3</c>, exists only as code in the
-/// constructors. But a constructor's body may hash, validate or raise events, so a read must not run it. C# compiles the
-/// initializers before the call of the base constructor and the body after it, so a copy of the code up to that call
-/// runs the initializers alone.
-/// </summary>
+/// <summary>Runs the field initializers of a class without the body of its constructor.</summary>
+/// <remarks>
+/// The default of a member, as in <c>{ get; set; } = 3</c>, exists only as code in the constructors. But a
+/// constructor's body may hash, validate or raise events, so a read must not run it. C# compiles the initializers
+/// before the call of the base constructor, and the body after it. So a copy of the IL up to that call runs the
+/// initializers alone.
+/// </remarks>
 [RequiresUnreferencedCode(StateContract.Reflects), RequiresDynamicCode(StateContract.Reflects)]
 internal sealed class Initializers
 {
@@ -24,6 +25,7 @@ internal sealed class Initializers
     /// <summary>The names of the fields and setters that the bodies which are left out would assign.</summary>
     private readonly HashSet<string> assignedInBody = [];
 
+    /// <summary>Copies the initializers out of a constructor.</summary>
     /// <param name="constructor">A constructor of a class.</param>
     /// <exception cref="NotSupportedException">The initializers cannot be separated from the body.</exception>
     public Initializers(ConstructorInfo constructor)
@@ -76,7 +78,9 @@ internal sealed class Initializers
         copy.SetCode([.. code.AsSpan(0, length), (byte)OpCodes.Ret.Value], body.MaxStackSize);
     }
 
-    /// <summary>Runs the initializers of the class and of its base classes on an object that no constructor has made.</summary>
+    /// <summary>
+    /// Runs the initializers of the class and of its base classes on an object that no constructor has made.
+    /// </summary>
     public void Run(object target, object?[] arguments) =>
         method.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [target, .. arguments], null);
 
@@ -131,7 +135,10 @@ internal sealed class Initializers
             _ => copy.GetTokenFor(((MethodBase)target).MethodHandle, ((MethodBase)target).DeclaringType!.TypeHandle),
         };
 
-    /// <summary>A parameterless constructor runs whole, as it does on each read of a class that has one.</summary>
+    /// <summary>
+    /// Returns what to call in place of a chained constructor: its initializers alone. A parameterless constructor runs
+    /// whole, as it does on each read of a class that has one.
+    /// </summary>
     private MethodBase WithoutBody(ConstructorInfo next)
     {
         if (next.GetParameters().Length == 0)

@@ -32,6 +32,7 @@ internal static class JsonFaults
             && owner.Options.GetTypeInfo(member.PropertyType).CreateObject is not null
         );
 
+    /// <summary>Returns the innermost part of a value for which the serializer throws.</summary>
     /// <param name="declared">The metadata of the member or element that holds the value.</param>
     /// <param name="value">A value that cannot be written, or cannot be read back.</param>
     /// <param name="fault">What the serializer threw for it.</param>

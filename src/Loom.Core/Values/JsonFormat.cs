@@ -3,10 +3,12 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Loom.Store.Values;
 
-/// <summary>System.Text.Json, for the test of a value.</summary>
+/// <summary>Adapts System.Text.Json to the round-trip test of a value.</summary>
 /// <param name="writtenAs">The metadata that writes a value.</param>
-/// <param name="readAs">The metadata that reads it back. It differs only for a plain key whose value is passed as an object.</param>
-/// <param name="isPlain">Tells which values need no test (<see cref="PlainValues"/>). Null if all of them do.</param>
+/// <param name="readAs">The metadata that reads it back. It differs only for a plain key whose value is passed as an
+/// object.</param>
+/// <param name="isPlain">Returns true for a value that needs no test (<see cref="PlainValues"/>). If it is null, all
+/// values are tested.</param>
 internal sealed class JsonFormat(JsonTypeInfo writtenAs, JsonTypeInfo readAs, Func<object, bool>? isPlain = null)
     : ValueFormat(readAs.Type)
 {
@@ -25,7 +27,10 @@ internal sealed class JsonFormat(JsonTypeInfo writtenAs, JsonTypeInfo readAs, Fu
     public override bool HasConverter(Type type) =>
         readAs.Options.TryGetTypeInfo(type, out JsonTypeInfo? info) && info.Kind == JsonTypeInfoKind.None;
 
-    /// <summary>The writer puts U+FFFD in the place of half a surrogate pair, so bytes with that character are tested.</summary>
+    /// <summary>
+    /// Returns whether a value is plain, and so needs no test. Bytes with U+FFFD are always tested, because the writer
+    /// puts that character in the place of half a surrogate pair.
+    /// </summary>
     public override bool IsCertain(object value, byte[] bytes) =>
         isPlain is not null
         && isPlain(value)

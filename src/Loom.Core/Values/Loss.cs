@@ -6,7 +6,7 @@ namespace Loom.Store.Values;
 /// <param name="Actual">The type of the value in it.</param>
 internal sealed record Loss(LossKind Kind, Type Declared, Type Actual)
 {
-    /// <summary>The way from the whole value to the part, such as <c>.Items[2].Price</c>.</summary>
+    /// <summary>The path from the whole value to the part, such as <c>.Items[2].Price</c>.</summary>
     public string Path { get; private init; } = "";
 
     /// <summary>The innermost member on the path that the application can change, such as <c>Item.Price</c>.</summary>
@@ -15,7 +15,7 @@ internal sealed record Loss(LossKind Kind, Type Declared, Type Actual)
     /// <summary>What the serializer threw, if it did.</summary>
     public Exception? Cause { get; init; }
 
-    /// <summary>The same loss, seen from the object whose member holds the part.</summary>
+    /// <summary>Returns the same loss, with the member that holds the part added to the front of its path.</summary>
     public Loss InMember(Type owner, string name) =>
         this with
         {
@@ -23,6 +23,9 @@ internal sealed record Loss(LossKind Kind, Type Declared, Type Actual)
             Member = Member ?? (TypeFacts.IsOfRuntime(owner) ? null : $"{TypeFacts.NameOf(owner)}.{name}"),
         };
 
-    /// <summary>The same loss, seen from the collection that holds the part. A key may be secret, so the path has a position.</summary>
+    /// <summary>
+    /// Returns the same loss, with the element that holds the part added to the front of its path. The path has a
+    /// position and not a key, because a key may be secret.
+    /// </summary>
     public Loss InElement(int position) => this with { Path = $"[{position}]{Path}" };
 }

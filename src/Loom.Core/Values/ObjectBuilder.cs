@@ -6,8 +6,9 @@ using System.Text.Json;
 namespace Loom.Store.Values;
 
 /// <summary>
-/// Finishes an object from the members that were read for it. Usually it only sets the fields. If the JSON lacks a field,
-/// because the record is older than the field or the field is never stored, it first gives that field its default.
+/// Finishes an object from the members that were read for it. Usually it only sets the fields. If the JSON lacks a
+/// field, because the record is older than the field or the field is never stored, it first gives that field its
+/// default.
 /// </summary>
 [RequiresUnreferencedCode(StateContract.Reflects), RequiresDynamicCode(StateContract.Reflects)]
 internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadOnlyList<StoredMember> members)
@@ -18,7 +19,9 @@ internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadO
     private readonly StateField[] fields = StateField.Of(type);
     private readonly bool hasSetters = members.Any(member => member is { State: null, Set: not null });
 
-    /// <summary>Whether a read needs this class at all. If not, the serializer sets each field as it reads it.</summary>
+    /// <summary>
+    /// Whether a read of the type needs this builder at all. If not, the serializer sets each field as it reads it.
+    /// </summary>
     public bool IsNeeded =>
         constructors.Marked is not null
         || hasSetters
@@ -30,7 +33,9 @@ internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadO
 
     private Initializers Initializers => field ??= new(constructors.Closest!);
 
-    /// <exception cref="JsonException">A field is missing, and only the body of a constructor knows its default.</exception>
+    /// <summary>Sets the fields of an object whose JSON has just been read.</summary>
+    /// <exception cref="JsonException">A field is missing, and only the body of a constructor knows its
+    /// default.</exception>
     public void Finish(object target)
     {
         ReadOnlySpan<(object Member, object? Value)> read = ReadMembers.Of(target);
@@ -105,7 +110,10 @@ internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadO
         return true;
     }
 
-    /// <summary>Code of the application runs before the stored fields are set, so that it cannot change them.</summary>
+    /// <summary>
+    /// Finishes an object whose JSON lacks fields. The application's code runs before the stored fields are set for
+    /// good, so that it cannot change them.
+    /// </summary>
     private void FinishWithDefaults(object target, Dictionary<StoredMember, object?> values)
     {
         StateField[] missing = [.. fields.Except(values.Keys.Select(member => member.State).OfType<StateField>())];
@@ -140,7 +148,9 @@ internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadO
         }
     }
 
-    /// <summary>Runs the code that gives the fields their defaults. Returns whether that left out a constructor's body.</summary>
+    /// <summary>
+    /// Runs the code that gives the fields their defaults. Returns whether that left out a constructor's body.
+    /// </summary>
     private bool Initialize(object target, Dictionary<StoredMember, object?> values, StateField[] missing)
     {
         if (constructors.HasParameterless || constructors.Closest is not { } constructor)
@@ -196,7 +206,10 @@ internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadO
         return Constructors.DefaultOf(parameter);
     }
 
-    /// <summary>A parameter explains an unset field, unless the body must replace its null, as in <c>tags ?? []</c>.</summary>
+    /// <summary>
+    /// Returns whether a field is unset because a constructor's body was left out. A field with a constructor parameter
+    /// may rightly be unset, unless the body must replace its null, as in <c>tags ?? []</c>.
+    /// </summary>
     private bool NeedsBody(StateField field, object target) =>
         !field.IsHashCode
         && IsUnset(field, target)

@@ -9,8 +9,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace Loom.Store.Values;
 
 /// <summary>
-/// Tells which values need not be read back, because that costs more than writing them. A value is plain if all its parts
-/// are on a short list: scalars, arrays, lists, sets and dictionaries, and objects whose fields
+/// Tells which values need not be read back, because that costs more than writing them. A value is plain if all its
+/// parts are on a short list: scalars, arrays, lists, sets and dictionaries, and objects whose fields
 /// <see cref="StateContract"/> copies without any code of the application. Whatever this class does not know is read
 /// back. So a gap in the list costs time, and never data. It holds only for Loom's default options.
 /// </summary>
@@ -39,10 +39,16 @@ internal sealed class PlainValues(JsonSerializerOptions options)
 
     private readonly Dictionary<Type, Func<object, bool>> rules = [];
 
-    /// <summary>Returns the rule for the values of a type. Call it only with a value that was written, and so has no cycle.</summary>
+    /// <summary>
+    /// Returns a function that tells whether a value of this type is plain. Call that function only with a value that
+    /// was written, and so has no cycle.
+    /// </summary>
     public static Func<object, bool> For(JsonTypeInfo type) => new PlainValues(type.Options).RuleOf(type.Type);
 
-    /// <summary>Two such keys are equal exactly if their JSON is.</summary>
+    /// <summary>
+    /// Returns whether a type can be the key of a plain dictionary or set. Two such keys are equal exactly if their
+    /// JSON is.
+    /// </summary>
     private static bool IsKey(Type type) =>
         type == typeof(string) || type == typeof(Guid) || type == typeof(int) || type == typeof(long);
 
@@ -99,7 +105,10 @@ internal sealed class PlainValues(JsonSerializerOptions options)
             && CanCreate(info);
     }
 
-    /// <summary>The value of such a property is read too, and its setter may run.</summary>
+    /// <summary>
+    /// Returns whether a type has a settable property without a field. The value of such a property is read too, and
+    /// its setter may run.
+    /// </summary>
     private static bool HasSetterWithoutField(JsonTypeInfo info, StateField[] fields) =>
         info.Properties.Count(member => member.Set is not null) > fields.Count(field => !field.IsIgnored);
 

@@ -14,7 +14,10 @@ namespace Loom.Store.Values;
 /// </summary>
 internal sealed class StateComparer(ValueFormat format)
 {
-    /// <summary>The pairs of objects whose comparison has begun. Meeting one again ends a cycle.</summary>
+    /// <summary>
+    /// The pairs of objects whose comparison has started. A pair that is met again is not compared again, which ends a
+    /// cycle.
+    /// </summary>
     private HashSet<Pair>? begun;
 
     /// <summary>Returns the first difference, or null if the copy has the same state.</summary>
@@ -41,7 +44,10 @@ internal sealed class StateComparer(ValueFormat format)
         return new(isBroken ? LossKind.BrokenText : LossKind.Member, declared, put.GetType());
     }
 
-    /// <summary>These types hide their content in the fields of a generic class, where only a member reaches it.</summary>
+    /// <summary>
+    /// Returns the content of a <c>Lazy</c> or a <c>Memory</c> by calling one of its methods. These types hide their
+    /// content in the fields of a generic class, where only a member reaches it.
+    /// </summary>
     [DynamicDependency("get_Value", typeof(Lazy<>))]
     [DynamicDependency("ToArray", typeof(Memory<>))]
     [DynamicDependency("ToArray", typeof(ReadOnlyMemory<>))]
@@ -132,7 +138,9 @@ internal sealed class StateComparer(ValueFormat format)
         };
     }
 
-    /// <summary>No serializer stores a delegate, but an initializer may give the copy the same one.</summary>
+    /// <summary>
+    /// Compares two delegates. No serializer stores a delegate, but an initializer may give the copy the same one.
+    /// </summary>
     private Loss? CompareDelegates(Type declared, Delegate put, Delegate read) =>
         Unless(
             put.Equals(read)
@@ -192,7 +200,10 @@ internal sealed class StateComparer(ValueFormat format)
         return null;
     }
 
-    /// <summary>A type of another library may have caches that the application cannot mark. Its converter vouches for it.</summary>
+    /// <summary>
+    /// Returns whether a field has its own converter, and its value equals the copy. That is accepted because a type of
+    /// another library may have caches that the application cannot mark.
+    /// </summary>
     private static bool IsAcceptedByEquals(StateField field, object? put, object? read) =>
         put is not null
         && !TypeFacts.IsOfRuntime(put.GetType())
@@ -239,7 +250,7 @@ internal sealed class StateComparer(ValueFormat format)
             };
     }
 
-    /// <summary>Two objects by their identity.</summary>
+    /// <summary>A value and its copy, compared by reference.</summary>
     private readonly record struct Pair(object Put, object Read)
     {
         public bool Equals(Pair other) => ReferenceEquals(Put, other.Put) && ReferenceEquals(Read, other.Read);

@@ -25,7 +25,10 @@ internal sealed class StateContract
         constructors = new(type.Type);
     }
 
-    /// <summary>The modifier for a <see cref="DefaultJsonTypeInfoResolver"/>.</summary>
+    /// <summary>
+    /// Changes the metadata of a type so that it is stored by its fields. It is a modifier for a
+    /// <see cref="DefaultJsonTypeInfoResolver"/>.
+    /// </summary>
     public static void Apply(JsonTypeInfo type)
     {
         if (Covers(type))
@@ -34,15 +37,17 @@ internal sealed class StateContract
         }
     }
 
-    /// <summary>Whether a type is stored by its fields. Collections, converters and the runtime's types keep their own JSON.</summary>
+    /// <summary>
+    /// Whether a type is stored by its fields. Collections, converters and the runtime's types keep their own JSON.
+    /// </summary>
     public static bool Covers(JsonTypeInfo type) =>
         type is { Kind: JsonTypeInfoKind.Object, Type.IsAbstract: false }
         && !TypeFacts.IsOfRuntime(type.Type)
         && !Array.Exists(StateField.Of(type.Type), field => TypeFacts.IsOfRuntime(field.Field.DeclaringType!));
 
     /// <summary>
-    /// Whether a field is written. Private locks, delegates and lazy values are not, because JSON cannot hold them. Unlike
-    /// ignored fields they are still compared, so a read must make them again.
+    /// Whether a field is written. Private locks, delegates and lazy values are not, because JSON cannot hold them.
+    /// Unlike ignored fields they are still compared, so a read must make them again.
     /// </summary>
     public static bool IsStored(StateField field)
     {
@@ -159,8 +164,9 @@ internal sealed class StateContract
         && type.Options.DefaultIgnoreCondition == JsonIgnoreCondition.Never;
 
     /// <summary>
-    /// The private field of a struct is required, because a library may rename it. Without it, each stored
-    /// <c>Instant</c> would be read as 1970.
+    /// Returns whether a stored object is unreadable without this field. That is so if the constructors require it, and
+    /// for the private field of a struct, because a library may rename that. Otherwise each stored <c>Instant</c> would
+    /// then be read as 1970.
     /// </summary>
     private bool IsRequired(StateField field) =>
         (type.Options.RespectRequiredConstructorParameters && constructors.Require(field))
@@ -172,7 +178,9 @@ internal sealed class StateContract
             && constructors.ParameterOf(field) is not { HasDefaultValue: true }
         );
 
-    /// <summary>Makes the member for a field that has no property, or one of another type, as a list behind an interface.</summary>
+    /// <summary>
+    /// Makes the member for a field that has no property, or one of another type, as a list behind an interface.
+    /// </summary>
     private JsonPropertyInfo Replace(JsonPropertyInfo? old, StateField field)
     {
         int place = old is null ? type.Properties.Count : type.Properties.IndexOf(old);
@@ -194,7 +202,10 @@ internal sealed class StateContract
         return member;
     }
 
-    /// <summary><c>_buyerId</c> is stored as <c>BuyerId</c>, so that its name stays if it gets a property later.</summary>
+    /// <summary>
+    /// Returns an unused JSON name for a field. <c>_buyerId</c> is stored as <c>BuyerId</c>, so that its name stays the
+    /// same if it gets a property later.
+    /// </summary>
     private string FreeNameOf(StateField field)
     {
         if (field.Find<JsonPropertyNameAttribute>() is { } named)
@@ -210,8 +221,9 @@ internal sealed class StateContract
     }
 
     /// <summary>
-    /// For a property that stores no field. A computed scalar is written for people who read the JSON. Other computed
-    /// values are not, because they repeat the state, and may never end, as in <c>Money Negated</c>.
+    /// Decides whether a property that stores no field is written. A computed scalar is written, for people who read
+    /// the JSON. Other computed values are not, because they repeat the state, and may never end, as in <c>Money
+    /// Negated</c>.
     /// </summary>
     private void KeepOrDrop(JsonPropertyInfo member)
     {

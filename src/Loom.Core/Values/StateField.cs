@@ -43,12 +43,16 @@ internal sealed class StateField
             || (IsShownByProperty && IsMarkedIgnored(Property) && !field.IsDefined(typeof(JsonIncludeAttribute)));
     }
 
-    /// <summary>False in a native program whose compiler has removed the metadata of fields. Reflection then finds none.</summary>
+    /// <summary>
+    /// Whether reflection can see fields. It cannot in a native program whose compiler has removed their metadata.
+    /// </summary>
     public static bool AreVisible { get; } = new Probe().IsVisible();
 
     public FieldInfo Field { get; }
 
-    /// <summary>The property with the field's name, such as <c>Items</c> for <c>_items</c>, or null if there is none.</summary>
+    /// <summary>
+    /// The property with the field's name, such as <c>Items</c> for <c>_items</c>, or null if there is none.
+    /// </summary>
     public PropertyInfo? Property { get; }
 
     /// <summary>The field's name without a prefix such as <c>_</c>, and without what a compiler has added.</summary>
@@ -63,7 +67,10 @@ internal sealed class StateField
     /// <summary>Whether the field holds the subscribers of an event.</summary>
     public bool IsEvent { get; }
 
-    /// <summary>Whether the field caches a hash code. That of a string differs between processes, so it is never stored.</summary>
+    /// <summary>
+    /// Whether the field caches a hash code. Such a field is never stored, because the hash code of a string differs
+    /// between processes.
+    /// </summary>
     public bool IsHashCode { get; }
 
     /// <summary>Whether the field is no part of a record, so that it is neither stored nor compared.</summary>
@@ -86,7 +93,7 @@ internal sealed class StateField
             )
         );
 
-    /// <summary>The fields of a type, those of derived classes first.</summary>
+    /// <summary>Returns the instance fields of a type and its base classes, those of derived classes first.</summary>
     public static StateField[] Of(Type type) =>
         Known.GetValue(type, static owner =>
             [.. Hierarchy(owner).SelectMany(FieldsOf).Select(field => new StateField(field, owner))]
@@ -98,7 +105,7 @@ internal sealed class StateField
         || member.IsDefined(typeof(NotMappedAttribute))
         || member.IsDefined(typeof(NonSerializedAttribute));
 
-    /// <summary>An attribute of the field, or of the property that shows it.</summary>
+    /// <summary>Returns an attribute of the field, or of the property that shows it, or null.</summary>
     public T? Find<T>()
         where T : Attribute =>
         Field.GetCustomAttribute<T>() ?? (IsShownByProperty ? Property.GetCustomAttribute<T>() : null);
@@ -113,7 +120,10 @@ internal sealed class StateField
         }
     }
 
-    /// <summary>C# names the field of a property <c>&lt;Total&gt;k__BackingField</c>, and F# names it <c>Total@</c>.</summary>
+    /// <summary>
+    /// Returns a field's name without prefixes and compiler marks. C# names the field of a property
+    /// <c>&lt;Total&gt;k__BackingField</c>, and F# names it <c>Total@</c>.
+    /// </summary>
     private static string BareNameOf(FieldInfo field) =>
         field.Name switch
         {
@@ -123,7 +133,10 @@ internal sealed class StateField
             string name => name.TrimStart('_').TrimEnd('@') is { Length: > 0 } bare ? bare : name,
         };
 
-    /// <summary>An override takes the place of the property beside the field. A property that only hides it does not.</summary>
+    /// <summary>
+    /// Returns the property that shows the field, or null. An override replaces the property that is declared beside
+    /// the field, but a property that only hides it does not.
+    /// </summary>
     private PropertyInfo? FindProperty(Type owner)
     {
         PropertyInfo? beside = PropertyIn(Field.DeclaringType!);
@@ -138,7 +151,9 @@ internal sealed class StateField
             .Where(one => one.GetIndexParameters().Length == 0)
             .MaxBy(one => one.Name == BareName);
 
-    /// <summary>A field that only code uses, as the fields of an application's types are.</summary>
+    /// <summary>
+    /// Tests whether reflection can see a field that only code uses, as the fields of an application's types are.
+    /// </summary>
     private sealed class Probe
     {
         private int uses;

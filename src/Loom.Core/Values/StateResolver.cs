@@ -6,6 +6,7 @@ namespace Loom.Store.Values;
 /// <summary>The metadata of types by reflection, changed so that objects are stored by their fields.</summary>
 internal sealed class StateResolver : DefaultJsonTypeInfoResolver
 {
+    /// <summary>Creates the resolver, with Loom's modifier first.</summary>
     /// <param name="ofApplication">Modifiers that run after Loom's, so that they have the last word.</param>
     [RequiresUnreferencedCode(StateContract.Reflects), RequiresDynamicCode(StateContract.Reflects)]
     public StateResolver(IEnumerable<Action<JsonTypeInfo>> ofApplication)

@@ -3,7 +3,7 @@ namespace Loom.Store.Values;
 /// <summary>A member of a JSON object, as <see cref="ObjectBuilder"/> takes it.</summary>
 /// <param name="name">Its name in the source, by which a constructor's parameter finds it.</param>
 /// <param name="state">The field that it stores, or null for a property without a field of its own.</param>
-/// <param name="set">Gives an object the value. Null for a property that only a constructor takes.</param>
+/// <param name="set">Sets the value on an object. It is null for a property that only a constructor takes.</param>
 internal sealed class StoredMember(string name, StateField? state, Action<object, object?>? set)
 {
     public string Name => name;

@@ -9,7 +9,9 @@ internal static class TypeFacts
 {
     private static readonly ConditionalWeakTable<Type, FieldInfo[]> KnownInstances = [];
 
-    /// <summary>Whether a type is a number, a string, an enum, a GUID, a date or a time, or such a type that can be null.</summary>
+    /// <summary>
+    /// Whether a type is a number, a string, an enum, a GUID, a date or a time, or such a type that can be null.
+    /// </summary>
     public static bool IsScalar(Type type)
     {
         Type inner = Nullable.GetUnderlyingType(type) ?? type;
@@ -22,8 +24,8 @@ internal static class TypeFacts
     }
 
     /// <summary>
-    /// Whether a type belongs to .NET or to F#. Loom never stores the private fields of such a type, because they change
-    /// with the runtime.
+    /// Whether a type belongs to .NET or to F#. Loom never stores the private fields of such a type, because they
+    /// change with the runtime.
     /// </summary>
     public static bool IsOfRuntime(Type type) =>
         type.IsArray
@@ -35,12 +37,15 @@ internal static class TypeFacts
     public static bool IsLock(Type type) => type.Namespace == "System.Threading";
 
     /// <summary>
-    /// The static fields of a class that stands in for an enum, as with <c>Priority.Low</c> and <c>Priority.High</c>, if it
-    /// has no <c>Equals</c>. Code compares with these by reference, which is false for a copy. Other types have none.
+    /// Returns the static instances of a class that stands in for an enum, as with <c>Priority.Low</c> and
+    /// <c>Priority.High</c>, if it has no <c>Equals</c>. Code compares with these by reference, which is false for a
+    /// copy. For other types the array is empty.
     /// </summary>
     public static FieldInfo[] InstancesOf(Type type) => KnownInstances.GetValue(type, FindInstances);
 
-    /// <summary>Whether two objects of a type with the same state are equal, as two numbers or two records are.</summary>
+    /// <summary>
+    /// Whether two objects of a type with the same state are equal, as two numbers or two records are.
+    /// </summary>
     [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = StateField.KeptByProps)]
     public static bool IsComparedByValue(Type type) =>
         type.IsValueType || type == typeof(string) || type.GetMethod("<Clone>$") is not null;
@@ -49,7 +54,10 @@ internal static class TypeFacts
     public static bool Is(Type type, Type definition) =>
         type.IsGenericType && type.GetGenericTypeDefinition() == definition;
 
-    /// <summary>The type inside a nullable value or an option of F#, or null for any other type. JSON writes only the inside.</summary>
+    /// <summary>
+    /// Returns the type inside a nullable value or an option of F#, or null for any other type. JSON writes only the
+    /// inner value.
+    /// </summary>
     public static Type? OptionalOf(Type type) =>
         type is { Namespace: "Microsoft.FSharp.Core", Name: "FSharpOption`1" or "FSharpValueOption`1" }
             ? type.GenericTypeArguments[0]
@@ -58,7 +66,10 @@ internal static class TypeFacts
     /// <summary>The name of a type for a message, without its generic arguments.</summary>
     public static string NameOf(Type type) => (OptionalOf(type) ?? type).Name.Split('`')[0];
 
-    /// <summary>A single static instance, such as <c>Settings.Default</c>, is mostly a start value that no code compares with.</summary>
+    /// <summary>
+    /// Computes <see cref="InstancesOf"/>. A single static instance, such as <c>Settings.Default</c>, does not count,
+    /// because it is mostly a start value that no code compares with.
+    /// </summary>
     [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = StateField.KeptByProps)]
     private static FieldInfo[] FindInstances(Type type)
     {

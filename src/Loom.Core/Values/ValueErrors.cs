@@ -1,6 +1,9 @@
 namespace Loom.Store.Values;
 
-/// <summary>The refusals of values. They never show a value, because it may be a secret. Tests follow each advice.</summary>
+/// <summary>
+/// Creates the errors for values that would not come back as they were put. A message never shows a value, because that
+/// may be a secret. Tests check that each piece of advice works.
+/// </summary>
 internal static class ValueErrors
 {
     public static NotSupportedException Refuse(string loss, string fix, Exception? cause = null) =>

@@ -1,8 +1,9 @@
 namespace Loom.Store.Values;
 
 /// <summary>
-/// A serializer as the test of a value sees it. The test reads the written bytes back, and compares the copy with the
-/// value. So it needs no knowledge of what a serializer can do, and a fault that only some values have is found too.
+/// Runs the round-trip test of a value for one serializer, so that no data is lost silently. The test reads the written
+/// bytes back, and compares the copy with the value. So it needs no knowledge of what a serializer can do, and also
+/// finds a fault that only some values have.
 /// </summary>
 /// <param name="declared">The type as which values are read.</param>
 internal abstract class ValueFormat(Type declared)
@@ -31,7 +32,9 @@ internal abstract class ValueFormat(Type declared)
     /// <summary>Whether a field is no part of a record in this format.</summary>
     public virtual bool Ignores(StateField field) => field.IsIgnored;
 
-    /// <summary>Whether code of the application writes a type. If so, the type's own <c>Equals</c> may accept a copy.</summary>
+    /// <summary>
+    /// Whether code of the application writes a type. If so, the type's own <c>Equals</c> may accept a copy.
+    /// </summary>
     public virtual bool HasConverter(Type type) => false;
 
     /// <summary>Whether a value is certain to come back from these bytes, so that the test can be left out.</summary>
@@ -60,7 +63,8 @@ internal abstract class ValueFormat(Type declared)
     }
 
     /// <summary>Reads the bytes of a value back, and compares the copy with it.</summary>
-    /// <exception cref="NotSupportedException">The copy differs, or cannot be read. The message names the member.</exception>
+    /// <exception cref="NotSupportedException">The copy differs, or cannot be read. The message names the
+    /// member.</exception>
     public void Test(object value, byte[] bytes)
     {
         Loss? loss;
@@ -92,7 +96,10 @@ internal abstract class ValueFormat(Type declared)
     protected virtual Loss Explain(object value, Exception exception) =>
         new(LossKind.Throws, declared, value.GetType()) { Cause = exception };
 
-    /// <summary>Writing the value has called its getters, which may have filled caches. This does the same to the copy.</summary>
+    /// <summary>
+    /// Serializes the copy, and returns whether that worked. Writing the original has called its getters, which may
+    /// have filled caches, so the copy gets the same chance.
+    /// </summary>
     private bool TryFillCaches(object copy)
     {
         try
